@@ -89,8 +89,9 @@ final class MeteredExport implements Export {
     long start = System.nanoTime();
     lives();
     disk.trim(offset, length);
-    // Without a note, an older write would come back in its place.
-    changed(offset, length);
+    if (unflushed != null) {
+      unflushed.discarded(offset, length);
+    }
     meter.took(Request.TRIM, start, length);
   }
 

@@ -3,7 +3,6 @@ package io.varve.server.disk;
 
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
-import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
@@ -15,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
+import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
@@ -108,17 +108,26 @@ final class UnflushedWrites implements Closeable {
 
   /// Notes a range that was written or zeroed, before the client has its answer.
   void changed(long offset, long length) throws IOException {
+    note(offset, length, true);
+  }
+
+  /// Notes the zeros that a discard has left: else an older write would come back in their place.
+  /// The rest of the range is unchanged, and may lie in a backing file.
+  void discarded(long offset, long length) throws IOException {
+    note(offset, length, false);
+  }
+
+  private void note(long offset, long length, boolean withData) throws IOException {
     long end = offset + length;
     for (long at = offset; at < end; ) {
       ChainExtent extent = disk.where(GuestOffset.of(at), end - at);
-      // Zeros may come from beneath: they are noted of the newest layer.
-      Layer layer = extent.kind() == ExtentKind.DATA ? extent.layer() : null;
-      note(
-          new Note(
-              at,
-              extent.length(),
-              layer == null ? -1 : extent.hostOffset(),
-              number(layer == null ? disk.top() : layer)));
+      if (extent.readsAsZero()) {
+        // Zeros may come from beneath: they are noted of the newest layer.
+        note(new Note(at, extent.length(), -1, number(disk.top())));
+      } else if (withData) {
+        Layer layer = Objects.requireNonNull(extent.layer());
+        note(new Note(at, extent.length(), extent.hostOffset(), number(layer)));
+      }
       at = extent.end();
     }
     lives();
