@@ -100,7 +100,7 @@ public final class DiskOrders {
     List<HeldDisk.Next> next = new ArrayList<>();
     try {
       for (int i = 0; i < open.size(); i++) {
-        next.add(open.get(i).held().next(switches.get(i).overlay(), switches.get(i).layer()));
+        next.add(open.get(i).next(switches.get(i).overlay(), switches.get(i).layer()));
       }
       beginTogether(open, next);
       settle(open, next);
@@ -129,18 +129,18 @@ public final class DiskOrders {
   /// Side by side: the store places what several files have to write in fewer steps.
   private static void settle(List<OpenDisk> open, List<HeldDisk.Next> next) throws IOException {
     if (open.size() == 1) {
-      open.getFirst().settle(next.getFirst());
+      next.getFirst().settle();
       return;
     }
     List<IOException> failures = Collections.synchronizedList(new ArrayList<>());
     try (ExecutorService threads =
         Executors.newFixedThreadPool(Math.min(open.size(), MOST_AT_ONCE))) {
       for (int i = 0; i < open.size(); i++) {
-        OpenDisk disk = open.get(i);
+
         HeldDisk.Next its = next.get(i);
         threads.execute(() -> {
           try {
-            disk.settle(its);
+            its.settle();
           } catch (IOException | RuntimeException | Error e) {
             // Whatever it was: the old layer may not be durable.
             failures.add(e instanceof IOException io ? io : new IOException(e));

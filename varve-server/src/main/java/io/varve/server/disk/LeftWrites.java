@@ -126,14 +126,6 @@ public final class LeftWrites {
       return new Noted(layers, from);
     }
 
-    /// In the order in which they were made.
-    List<Note> changes(NoteFile notes) {
-      List<Note> changes = new ArrayList<>(notes.left(notes.older()));
-      changes.addAll(notes.left(1 - notes.older()));
-      changes.removeIf(each -> each.layer() < from);
-      return changes;
-    }
-
     /// True if nobody has written to the layers since: where the data of a client lay, there may be
     /// anything after a merge, or a VM that was started without the server.
     boolean isUntouchedSince(long millis) throws IOException {
@@ -151,14 +143,13 @@ public final class LeftWrites {
     List<Note> changes = List.of();
     boolean untouched = true;
     if (!Files.exists(copied)) {
-      try (NoteFile notes = NoteFile.open(clients.file(key, NOTES))) {
-        changes = noted.changes(notes);
-        if (changes.isEmpty()) {
-          return;
-        }
-        // Before the disk is opened, which may change the files.
-        untouched = noted.isUntouchedSince(notes.lastAlive() + ALIVE_MILLIS);
+      NoteFile.Left left = NoteFile.read(clients.file(key, NOTES));
+      changes = left.notes().stream().filter(each -> each.layer() >= noted.from).toList();
+      if (changes.isEmpty()) {
+        return;
       }
+      // Before the disk is opened, which may change the files.
+      untouched = noted.isUntouchedSince(left.lastAlive() + ALIVE_MILLIS);
     }
     try (HeldDisk held = DiskHost.of(varve).open(DiskAddress.parse(disk.address()))) {
       if (!Files.exists(copied)) {

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
-import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /// A file that two processes of one boot see alike, however the first one ends: it is written
 /// through memory. It has two halves of notes, each with a stamp. A note counts if it has the stamp
@@ -19,22 +20,45 @@ import java.util.concurrent.atomic.AtomicInteger;
 ///
 /// ```
 /// 0   stamp of half 0
-/// 8   stamp of half 1
+/// 8   stamp of half 1; the half with the lower stamp has the older notes
 /// 16  when the writer was last known to live, milliseconds
 /// 64  half 0, then half 1: notes of 48 bytes: stamp, guest offset, length, host offset, layer
 /// ```
+///
+/// One half takes notes, while the other waits for a flush. The file is sparse, and a half is
+/// allocated as it fills.
+///
+/// **Threads.** Any.
 final class NoteFile implements Closeable {
   /// Notes in a half.
-  static final int ROOM = 40_000;
+  static final int ROOM = 128 << 10;
+
+  /// Data that the notes of a half lead to. The next server has to copy it.
+  static final long MOST_BYTES = 512L << 20;
 
   private static final int HEAD = 64;
   private static final int NOTE = 48;
   private static final int SIZE = HEAD + 2 * ROOM * NOTE;
   private static final int ALIVE = 16;
 
+  /// Notes that are allocated at a time.
+  private static final int STEP = 256;
+
+  private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(STEP * NOTE);
+
   private final FileChannel file;
-  private final MappedByteBuffer memory;
-  private final AtomicInteger[] used = {new AtomicInteger(), new AtomicInteger()};
+  private final ByteBuffer memory;
+  private final int[] allocated = new int[2];
+
+  /// How often the halves have changed places.
+  private long turns;
+
+  /// The other half waits for a flush.
+  private boolean waiting;
+
+  private int used;
+  private long bytes;
+  private volatile boolean due;
 
   /// A range that a client changed.
   ///
@@ -42,13 +66,20 @@ final class NoteFile implements Closeable {
   /// @param layer number of the layer
   record Note(long offset, long length, long host, int layer) {}
 
-  private NoteFile(FileChannel file, MappedByteBuffer memory) {
+  /// What a killed process has left.
+  ///
+  /// @param notes in the order in which they were made
+  record Left(List<Note> notes, long lastAlive) {}
+
+  private NoteFile(FileChannel file) throws IOException {
     this.file = file;
-    this.memory = memory;
+    this.memory = file.map(FileChannel.MapMode.READ_WRITE, 0, SIZE);
+    allocate(0);
+    allocate(1);
+    memory.putLong(0, 1).putLong(8, 2);
   }
 
-  /// Makes an empty one. All its room is taken from the store: a page that is missing later would
-  /// end the process.
+  /// Makes an empty one.
   static NoteFile create(Path path) throws IOException {
     FileChannel file =
         FileChannel.open(
@@ -58,98 +89,140 @@ final class NoteFile implements Closeable {
             StandardOpenOption.CREATE,
             StandardOpenOption.TRUNCATE_EXISTING);
     try {
-      ByteBuffer zeros = ByteBuffer.allocateDirect(SIZE);
-      while (zeros.hasRemaining()) {
-        file.write(zeros);
-      }
-      NoteFile notes = new NoteFile(file, file.map(FileChannel.MapMode.READ_WRITE, 0, SIZE));
-      notes.memory.putLong(0, 1);
-      notes.memory.putLong(8, 2);
-      return notes;
+      return new NoteFile(file);
     } catch (IOException | RuntimeException e) {
       file.close();
       throw e;
     }
   }
 
-  /// Opens one that another process has left.
-  static NoteFile open(Path path) throws IOException {
-    FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
-    try {
-      if (file.size() != SIZE) {
-        throw new IOException(path + ": has %d bytes, not %d".formatted(file.size(), SIZE));
-      }
-      return new NoteFile(file, file.map(FileChannel.MapMode.READ_ONLY, 0, SIZE));
-    } catch (IOException | RuntimeException e) {
-      file.close();
-      throw e;
+  /// Comes before the memory is touched: on a full store a missing page would end the process.
+  private void allocate(int half) throws IOException {
+    ByteBuffer zeros = ZEROS.duplicate();
+    while (zeros.hasRemaining()) {
+      file.write(zeros, (long) at(ROOM, half, allocated[half]) + zeros.position());
     }
+    allocated[half] += STEP;
+  }
+
+  private static int at(int room, int half, int slot) {
+    return HEAD + (half * room + slot) * NOTE;
   }
 
   void lives(long millis) {
     memory.putLong(ALIVE, millis);
   }
 
-  long lastAlive() {
-    return memory.getLong(ALIVE);
-  }
-
-  /// False if the half is full.
-  boolean add(int half, Note note) {
-    int slot = used[half].getAndIncrement();
-    if (slot >= ROOM) {
-      return false;
+  /// False if there is no room before the next flush.
+  synchronized boolean add(Note note) {
+    if (!hasRoom()) {
+      if (waiting) {
+        return false;
+      }
+      turn();
+      due = true;
     }
-    int at = at(half, slot);
+    int half = half();
+    int at = at(ROOM, half, used++);
     memory.putLong(at + 8, note.offset);
     memory.putLong(at + 16, note.length);
     memory.putLong(at + 24, note.host);
     memory.putInt(at + 32, note.layer);
-    // The stamp says that the rest is there.
+    // The stamp makes the note count, so it comes last.
     VarHandle.releaseFence();
     memory.putLong(at, memory.getLong(8 * half));
+    bytes += note.host < 0 ? 0 : note.length;
+    if (used >= ROOM / 2 || bytes >= MOST_BYTES / 2) {
+      due = true;
+    }
     return true;
   }
 
-  private static int at(int half, int slot) {
-    return HEAD + (half * ROOM + slot) * NOTE;
+  /// The one that takes notes.
+  private int half() {
+    return (int) (turns & 1);
   }
 
-  boolean isFull(int half) {
-    return used[half].get() >= ROOM;
+  private boolean hasRoom() {
+    if (used == ROOM || bytes >= MOST_BYTES) {
+      return false;
+    }
+    try {
+      if (used == allocated[half()]) {
+        allocate(half());
+      }
+      return true;
+    } catch (IOException _) {
+      // The store is full. More flushes make up for that.
+      return false;
+    }
   }
 
-  boolean isEmpty(int half) {
-    return used[half].get() == 0;
+  /// True if a flush should begin now, to end before the room does.
+  boolean isDue() {
+    return due;
   }
 
-  /// Nobody adds to it meanwhile.
-  void clear(int half) {
-    memory.putLong(8 * half, Math.max(memory.getLong(0), memory.getLong(8)) + 1);
-    used[half].set(0);
+  /// Called before a flush. Later notes go to the other half, if that is empty.
+  ///
+  /// @return what [#flushed] takes
+  synchronized long turn() {
+    if (!waiting) {
+      waiting = true;
+      turns++;
+      used = 0;
+      bytes = 0;
+    }
+    due = false;
+    return turns;
   }
 
-  /// What a process has left in a half, in the order in which it was noted.
-  List<Note> left(int half) {
-    List<Note> notes = new ArrayList<>();
-    for (int slot = 0; slot < ROOM; slot++) {
-      int at = at(half, slot);
-      // A writer that was killed in between leaves a gap, for a request without an answer.
-      if (memory.getLong(at) == memory.getLong(8 * half)) {
-        notes.add(
-            new Note(
-                memory.getLong(at + 8),
-                memory.getLong(at + 16),
-                memory.getLong(at + 24),
-                memory.getInt(at + 32)));
+  /// Empties the half that has waited since before a flush, unless another flush has done so.
+  synchronized void flushed(long turn) {
+    if (waiting && turn == turns) {
+      memory.putLong(8 * (1 - half()), memory.getLong(8 * half()) + 1);
+      waiting = false;
+    }
+  }
+
+  /// Reads the file of another process, whose halves may have another length.
+  static Left read(Path path) throws IOException {
+    try (FileStorage file = FileStorage.open(path, FileAccess.READ_ONLY, LockMode.NONE)) {
+      long size = file.size();
+      if (size <= HEAD || size > SIZE || (size - HEAD) % (2 * NOTE) != 0) {
+        throw new IOException(path + ": has %d bytes, not %d".formatted(size, SIZE));
+      }
+      ByteBuffer head = ByteBuffer.allocate(HEAD);
+      file.read(0, head);
+      int room = (int) (size - HEAD) / (2 * NOTE);
+      int older = head.getLong(0) < head.getLong(8) ? 0 : 1;
+      List<Note> notes = new ArrayList<>();
+      for (int half : new int[] {older, 1 - older}) {
+        read(file, at(room, half, 0), at(room, half, room), head.getLong(8 * half), notes);
+      }
+      return new Left(notes, head.getLong(ALIVE));
+    }
+  }
+
+  /// Reads a half up to the first step without a note.
+  private static void read(FileStorage file, int from, int to, long stamp, List<Note> notes)
+      throws IOException {
+    ByteBuffer step = ByteBuffer.allocate(STEP * NOTE);
+    int before = -1;
+    for (int start = from; start < to && notes.size() > before; start += step.capacity()) {
+      before = notes.size();
+      file.read(start, step.clear().limit(Math.min(step.capacity(), to - start)));
+      for (int at = 0; at < step.limit(); at += NOTE) {
+        if (step.getLong(at) == stamp) {
+          notes.add(
+              new Note(
+                  step.getLong(at + 8),
+                  step.getLong(at + 16),
+                  step.getLong(at + 24),
+                  step.getInt(at + 32)));
+        }
       }
     }
-    return notes;
-  }
-
-  /// The half that was written to first: a half gets the largest stamp when it is cleared.
-  int older() {
-    return memory.getLong(0) < memory.getLong(8) ? 0 : 1;
   }
 
   @Override

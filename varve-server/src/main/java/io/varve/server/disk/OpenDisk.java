@@ -4,7 +4,9 @@ package io.varve.server.disk;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Objects;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// A disk that is open as long as a client has it. All its clients share one chain. Between clients
@@ -67,7 +69,7 @@ final class OpenDisk {
     HeldDisk disk = host.open(known.address());
     try {
       if (known.address().snapshot() == null) {
-        unflushed = new UnflushedWrites(known, disk, notes);
+        unflushed = new UnflushedWrites(known.key(), disk.chain(), notes);
       }
       return disk;
     } catch (IOException | RuntimeException e) {
@@ -76,12 +78,29 @@ final class OpenDisk {
     }
   }
 
-  /// Makes the old layer durable, once the disk writes to the next one.
-  void settle(HeldDisk.Next next) throws IOException {
-    next.settle();
+  /// As [HeldDisk#next]. Once the old layer is durable, its writes need no notes.
+  HeldDisk.Next next(Path overlay, UUID layer) throws IOException {
+    HeldDisk.Next next = held().next(overlay, layer);
     UnflushedWrites left = unflushed;
-    if (left != null) {
-      left.snapshotTaken();
+    return left == null ? next : new Noted(next, left, left.snapshotBegins());
+  }
+
+  private record Noted(HeldDisk.Next next, UnflushedWrites left, long turn)
+      implements HeldDisk.Next {
+    @Override
+    public void begin() throws IOException {
+      next.begin();
+    }
+
+    @Override
+    public void settle() throws IOException {
+      next.settle();
+      left.snapshotTaken(turn);
+    }
+
+    @Override
+    public void close() throws IOException {
+      next.close();
     }
   }
 

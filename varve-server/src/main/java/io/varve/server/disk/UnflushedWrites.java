@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import io.varve.engine.serve.DiskHost;
-import io.varve.engine.serve.HeldDisk;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
@@ -16,9 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import java.util.Objects;
 import java.util.WeakHashMap;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /// Where the writes lie that clients have not flushed yet.
 ///
@@ -27,11 +23,9 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 /// each write notes where its data lies before it is answered, and the next server puts it back
 /// ([LeftWrites]). With the host itself the notes are gone, and so is the VM.
 ///
-/// A flush empties the half of the notes that was full when it began.
+/// A flush or a snapshot ends the notes that were made before it began. Where a client asks for
+/// neither, the server flushes behind its writes. The client waits only if it outruns the store.
 final class UnflushedWrites implements Closeable {
-  /// More than that is flushed without being asked: the next server copies it.
-  private static final long MOST_BYTES = 512L << 20;
-
   private final Chain disk;
   private final ClientNotes clients;
   private final String key;
@@ -39,12 +33,9 @@ final class UnflushedWrites implements Closeable {
   private final Path file;
   private final NoteFile notes;
 
-  /// Notes share it; the change of the half has it alone.
-  private final ReentrantReadWriteLock gate = new ReentrantReadWriteLock();
+  /// A flush of the server's own is under way, or has failed.
+  private final AtomicBoolean behind = new AtomicBoolean();
 
-  private final ReentrantLock flushing = new ReentrantLock();
-  private final AtomicLong bytes = new AtomicLong();
-  private volatile int half;
   private volatile Known known;
 
   /// Numbers of layers, as long as the disk has them: each snapshot adds one. Guarded by this.
@@ -56,10 +47,10 @@ final class UnflushedWrites implements Closeable {
   /// The layer that the last note was about, and its number.
   private record Known(Layer layer, int number) {}
 
-  UnflushedWrites(DiskHost.Known of, HeldDisk held, ClientNotes clients) throws IOException {
-    this.disk = held.chain();
+  UnflushedWrites(String key, Chain disk, ClientNotes clients) throws IOException {
+    this.disk = disk;
     this.clients = clients;
-    this.key = of.key();
+    this.key = key;
     this.about = clients.about(key);
     this.file = clients.file(key, LeftWrites.NOTES);
     if (clients.isOwed(key)) {
@@ -88,11 +79,17 @@ final class UnflushedWrites implements Closeable {
     return in.layer == layer ? in.number : know(layer).number;
   }
 
+  /// Called before the disk gets another layer. Returns what [#snapshotTaken] takes.
+  long snapshotBegins() {
+    return notes.turn();
+  }
+
   /// A snapshot was taken: all that was written before it is durable. Its layer may be merged from
   /// now on, and notes of it lead nowhere.
-  void snapshotTaken() throws IOException {
+  void snapshotTaken(long turn) throws IOException {
     int first = number(disk.top());
     Files.writeString(about, LeftWrites.FROM + first + "\n", StandardOpenOption.APPEND);
+    notes.flushed(turn);
   }
 
   private synchronized Known know(Layer layer) throws IOException {
@@ -131,52 +128,32 @@ final class UnflushedWrites implements Closeable {
       at = extent.end();
     }
     lives();
-    if (bytes.addAndGet(length) > MOST_BYTES) {
-      flush();
+    if (notes.isDue() && !behind.getAndSet(true)) {
+      Thread.ofPlatform().daemon().name("flush").start(this::flushBehind);
     }
   }
 
   private void note(Note note) throws IOException {
-    while (true) {
-      gate.readLock().lock();
-      try {
-        if (notes.add(half, note)) {
-          return;
-        }
-      } finally {
-        gate.readLock().unlock();
-      }
+    while (!notes.add(note)) {
       flush();
+    }
+  }
+
+  private void flushBehind() {
+    try {
+      flush();
+    } catch (IOException _) {
+      // A client meets the error with its own flush, or when the notes are full.
     }
   }
 
   /// Flushes the disk. What was noted before need not be noted any more.
   void flush() throws IOException {
-    if (!flushing.tryLock()) {
-      // Another client's flush empties the notes. Where they are full, one more follows it.
-      disk.flush();
-      if (!notes.isFull(half)) {
-        return;
-      }
-      flushing.lock();
-    }
-    try {
-      gate.writeLock().lock();
-      try {
-        int other = 1 - half;
-        if (notes.isEmpty(other)) {
-          half = other;
-        }
-      } finally {
-        gate.writeLock().unlock();
-      }
-      bytes.set(0);
-      disk.flush();
-      notes.clear(1 - half);
-      lives();
-    } finally {
-      flushing.unlock();
-    }
+    long turn = notes.turn();
+    disk.flush();
+    notes.flushed(turn);
+    behind.set(false);
+    lives();
   }
 
   /// The disk was flushed and closed.

@@ -3,9 +3,6 @@ package io.varve.server.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.DiskAddress;
-import io.varve.engine.serve.DiskHost;
-import io.varve.engine.serve.HeldDisk;
 import io.varve.image.BackingReference;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
@@ -16,13 +13,17 @@ import io.varve.image.chain.OpenGate;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.UUID;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class UnflushedWritesTest {
@@ -36,11 +37,7 @@ class UnflushedWritesTest {
     Path first = make("first", null);
     try (Chain chain =
             Chain.open(first, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
-        UnflushedWrites writes =
-            new UnflushedWrites(
-                new DiskHost.Known(DiskAddress.parse("p/a"), "key"),
-                new Held(chain),
-                new ClientNotes(folder))) {
+        UnflushedWrites writes = notesOf(chain)) {
       Path before = first;
       for (String name : new String[] {"second", "third"}) {
         write(chain, writes);
@@ -58,6 +55,57 @@ class UnflushedWritesTest {
     }
   }
 
+  @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void writesGoOnWhileTheServerFlushesByItself() throws Exception {
+    CountDownLatch begun = new CountDownLatch(1);
+    CompletableFuture<Void> store = new CompletableFuture<>();
+    ChainOptions slow =
+        ChainOptions.readWrite(OpenGate.anyPlainFile())
+            .withWrap(file ->
+                new ForwardingStorage(file) {
+                  @Override
+                  public void flush() throws IOException {
+                    begun.countDown();
+                    store.join();
+                    super.flush();
+                  }
+                });
+    try (Chain chain = Chain.open(make("first", null), LayerFormat.QCOW2, slow);
+        UnflushedWrites writes = notesOf(chain)) {
+      for (int i = 0; i < NoteFile.ROOM + 10; i++) {
+        write(chain, writes);
+      }
+
+      begun.await();
+
+      assertThat(noted()).hasSize(NoteFile.ROOM + 10);
+      store.complete(null);
+    }
+  }
+
+  @Test
+  void aSnapshotEndsTheNotesOfItsLayer() throws IOException {
+    Path first = make("first", null);
+    try (Chain chain =
+            Chain.open(first, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
+        UnflushedWrites writes = notesOf(chain)) {
+      write(chain, writes);
+      snapshot(chain, writes, "second", first);
+      write(chain, writes);
+
+      assertThat(noted()).extracting(NoteFile.Note::layer).containsExactly(1);
+    }
+  }
+
+  private UnflushedWrites notesOf(Chain chain) throws IOException {
+    return new UnflushedWrites("key", chain, new ClientNotes(folder));
+  }
+
+  private List<NoteFile.Note> noted() throws IOException {
+    return NoteFile.read(folder.resolve("key" + LeftWrites.NOTES)).notes();
+  }
+
   private static void write(Chain chain, UnflushedWrites writes) throws IOException {
     chain.write(GuestOffset.of(0), ByteBuffer.allocate(4096).put(0, (byte) 1));
     writes.changed(0, 4096);
@@ -66,8 +114,9 @@ class UnflushedWritesTest {
   private Path snapshot(Chain chain, UnflushedWrites writes, String name, Path base)
       throws IOException {
     Path next = make(name, base);
+    long turn = writes.snapshotBegins();
     chain.addOverlay(next);
-    writes.snapshotTaken();
+    writes.snapshotTaken(turn);
     return next;
   }
 
@@ -79,35 +128,5 @@ class UnflushedWritesTest {
       Qcow2Create.create(storage, Qcow2CreateOptions.ofSize(SIZE).withBacking(backing));
     }
     return file;
-  }
-
-  private record Held(Chain chain) implements HeldDisk {
-    @Override
-    public UUID disk() {
-      throw new AssertionError();
-    }
-
-    @Override
-    public Path file() {
-      throw new AssertionError();
-    }
-
-    @Override
-    public Next next(Path overlay, UUID layer) {
-      throw new AssertionError();
-    }
-
-    @Override
-    public boolean lookAgain() {
-      throw new AssertionError();
-    }
-
-    @Override
-    public void runJobs() {
-      throw new AssertionError();
-    }
-
-    @Override
-    public void close() {}
   }
 }

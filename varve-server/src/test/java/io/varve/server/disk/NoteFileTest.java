@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.ffi.FileStat;
+import io.varve.server.disk.NoteFile.Note;
+import io.varve.testkit.SeededTest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NoteFileTest {
+  @TempDir Path folder;
+
+  /// @param covers so many notes were made before it began
+  private record Flush(long turn, int covers) {}
+
+  /// Flushes overlap, and end in any order or never.
+  @SeededTest(5)
+  void allThatNoFlushHasCoveredIsLeftInOrder(RandomGenerator random) throws IOException {
+    Path file = folder.resolve("notes");
+    List<Note> made = new ArrayList<>();
+    List<Flush> flushes = new ArrayList<>();
+    int durable = 0;
+    try (NoteFile notes = NoteFile.create(file)) {
+      for (int step = 0; step < 300; step++) {
+        int kind = random.nextInt(3);
+        if (kind == 0) {
+          for (int i = random.nextInt(300); i > 0; i--) {
+            Note note = new Note(made.size(), random.nextLong(NoteFile.MOST_BYTES / 200), 7, step);
+            if (notes.add(note)) {
+              made.add(note);
+            }
+          }
+        } else if (kind == 1 || flushes.isEmpty()) {
+          flushes.add(new Flush(notes.turn(), made.size()));
+        } else {
+          Flush ended = flushes.remove(random.nextInt(flushes.size()));
+          notes.flushed(ended.turn);
+          durable = Math.max(durable, ended.covers);
+        }
+
+        List<Note> left = NoteFile.read(file).notes();
+
+        assertThat(left.size()).isGreaterThanOrEqualTo(made.size() - durable);
+        assertThat(left).isEqualTo(made.subList(made.size() - left.size(), made.size()));
+      }
+    }
+  }
+
+  @Test
+  void twoFullHalvesTakeNoMoreBeforeAFlush() throws IOException {
+    Note large = new Note(0, NoteFile.MOST_BYTES, 0, 0);
+    try (NoteFile notes = NoteFile.create(folder.resolve("notes"))) {
+      assertThat(List.of(notes.add(large), notes.add(large), notes.add(large)))
+          .containsExactly(true, true, false);
+
+      notes.flushed(notes.turn());
+
+      assertThat(notes.add(large)).isTrue();
+    }
+  }
+
+  /// The notes of a thousand clones lie in `/run`.
+  @Test
+  void aNewOneTakesNextToNoRoom() throws IOException {
+    NoteFile.create(folder.resolve("notes")).close();
+
+    assertThat(FileStat.of(folder.resolve("notes")).blocks() * 512).isLessThan(300 << 10);
+  }
+
+  /// The program may be upgraded between a kill and the next start.
+  @Test
+  void halvesOfAnotherLengthAreRead() throws IOException {
+    int half = 40_000 * 48;
+    ByteBuffer bytes = ByteBuffer.allocate(64 + 2 * half).putLong(3).putLong(2).putLong(99);
+    bytes.position(64).putLong(3).putLong(10).putLong(11).putLong(12).putInt(1);
+    bytes.position(64 + half + 48).putLong(2).putLong(20).putLong(21).putLong(-1).putInt(0);
+
+    assertThat(NoteFile.read(Files.write(folder.resolve("notes"), bytes.array())))
+        .isEqualTo(
+            new NoteFile.Left(List.of(new Note(20, 21, -1, 0), new Note(10, 11, 12, 1)), 99));
+  }
+}
