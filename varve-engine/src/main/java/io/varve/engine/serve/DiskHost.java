@@ -6,6 +6,9 @@ import io.varve.engine.Varve;
 import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// What an engine offers to the program that serves its disks. Any thread; throws
@@ -37,6 +40,12 @@ public interface DiskHost {
   /// Opens a disk for writing, or a snapshot for reading. Its file is locked as by a VM until the
   /// disk is closed.
   HeldDisk open(DiskAddress source);
+
+  /// Runs the jobs that wait on layers of these open disks or their relatives. Other programs
+  /// cannot end a merge beneath a long chain that is open here.
+  ///
+  /// @param log gets a line for each family whose jobs could not be run
+  void runJobs(Set<UUID> disks, Consumer<String> log);
 
   /// Notes in the home folder where the server is reached, so that verbs of other programs with
   /// this home find it. Null takes the note away.

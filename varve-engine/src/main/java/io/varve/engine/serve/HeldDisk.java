@@ -42,10 +42,6 @@ public interface HeldDisk extends AutoCloseable {
   /// Lets go of layers that another program has merged away. False if nothing has changed.
   boolean lookAgain() throws IOException;
 
-  /// Runs the jobs that wait on layers of this disk or its relatives. Other programs cannot end a
-  /// merge beneath a long chain that is open here.
-  void runJobs();
-
   /// Flushes and closes.
   @Override
   void close();

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// A disk that is open as long as a client has it. All its clients share one chain. Between clients
 /// nothing holds the disk, so that each verb can have it.
 final class OpenDisk {
-  private final DiskHost host;
+  private final Function<DiskAddress, HeldDisk> opener;
   private final DiskHost.Known known;
   private final DiskMeter meter;
   private final ClientNotes notes;
@@ -27,9 +29,13 @@ final class OpenDisk {
   /// program, which may ask meanwhile what is open.
   private final Object closing = new Object();
 
-  OpenDisk(DiskHost host, DiskHost.Known known, DiskMeter meter, ClientNotes notes) {
+  OpenDisk(
+      Function<DiskAddress, HeldDisk> opener,
+      DiskHost.Known known,
+      DiskMeter meter,
+      ClientNotes notes) {
     this.notes = notes;
-    this.host = host;
+    this.opener = opener;
     this.known = known;
     this.meter = meter;
   }
@@ -66,7 +72,7 @@ final class OpenDisk {
   }
 
   private HeldDisk open() throws IOException {
-    HeldDisk disk = host.open(known.address());
+    HeldDisk disk = opener.apply(known.address());
     try {
       if (known.address().snapshot() == null) {
         unflushed = new UnflushedWrites(known.key(), disk.chain(), notes);

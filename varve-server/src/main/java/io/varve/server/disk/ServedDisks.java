@@ -7,7 +7,6 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.DiskHost;
-import io.varve.engine.serve.HeldDisk;
 import io.varve.nbd.ChainExport;
 import io.varve.nbd.ExportRefusedException;
 import io.varve.nbd.Exports;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The disks of an engine by the names that NBD clients ask for: `pool/disk`, or `disk` where one
@@ -98,7 +98,7 @@ public final class ServedDisks implements Exports {
 
   private OpenDisk entry(DiskHost.Known known) {
     return new OpenDisk(
-        host, known, meters.computeIfAbsent(known.key(), _ -> new DiskMeter()), notes);
+        host::open, known, meters.computeIfAbsent(known.key(), _ -> new DiskMeter()), notes);
   }
 
   private DiskHost.Known find(String name) throws ExportRefusedException {
@@ -171,16 +171,12 @@ public final class ServedDisks implements Exports {
 
   /// Runs the jobs that wait on layers of disks that clients have open.
   public void runJobs(Consumer<String> log) {
-    for (OpenDisk disk : openNow()) {
-      HeldDisk held = disk.heldNow();
-      try {
-        if (held != null && disk.unflushed() != null) {
-          held.runJobs();
-        }
-      } catch (VarveException e) {
-        log.accept("jobs of %s: %s".formatted(disk.name(), e.reason()));
-      }
-    }
+    host.runJobs(
+        openNow().stream()
+            .filter(disk -> disk.unflushed() != null)
+            .map(disk -> disk.held().disk())
+            .collect(Collectors.toSet()),
+        log);
   }
 
   /// What clients have asked for since the start, by key of the disk.

@@ -14,7 +14,9 @@ import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -22,10 +24,12 @@ import org.jspecify.annotations.Nullable;
 final class DiskHostImpl implements DiskHost {
   private final Parts parts;
   private final GivenDisks given;
+  private final ServedJobs jobs;
 
   DiskHostImpl(Parts parts) {
     this.parts = parts;
     this.given = new GivenDisks(parts);
+    this.jobs = new ServedJobs(parts.context(), parts.jobs());
   }
 
   @Override
@@ -67,7 +71,12 @@ final class DiskHostImpl implements DiskHost {
         source.snapshot() == null
             ? parts.sources().openToGrow(found)
             : parts.sources().open(found, source, false, UnaryOperator.identity());
-    return new HeldDiskImpl(parts.context(), parts.jobs(), found, opened);
+    return new HeldDiskImpl(parts.context(), found, opened);
+  }
+
+  @Override
+  public void runJobs(Set<UUID> disks, Consumer<String> log) {
+    jobs.run(disks, log);
   }
 
   @Override

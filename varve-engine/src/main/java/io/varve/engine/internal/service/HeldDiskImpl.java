@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.catalog.JobRow;
-import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -20,13 +16,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /// A disk that the server has open. It remembers of which layers its chain was made, to learn from
 /// the books which of them another program has merged away.
 final class HeldDiskImpl implements HeldDisk {
   private final Context context;
-  private final JobRunner jobs;
+
   private final Resolver.Found found;
   private final Sources.Opened opened;
 
@@ -35,21 +30,9 @@ final class HeldDiskImpl implements HeldDisk {
 
   private record Held(UUID layer, Path file) {}
 
-  /// A run writes to the books also where no job can go on. So without a change there is one a
-  /// minute.
-  private static final long TRY_AGAIN = 60_000;
-
-  /// Jobs, and the layers that they work at.
-  private record Waiting(List<LayerRow> layers, List<UUID> jobs) {}
-
-  /// What the last run of jobs has found.
-  private record Tried(Waiting waiting, long millis) {}
-
-  private volatile @Nullable Tried tried;
-
-  HeldDiskImpl(Context context, JobRunner jobs, Resolver.Found found, Sources.Opened opened) {
+  HeldDiskImpl(Context context, Resolver.Found found, Sources.Opened opened) {
     this.context = context;
-    this.jobs = jobs;
+
     this.found = found;
     this.opened = opened;
     this.layers = chainOf(Layers.active(context, found.disk()).id());
@@ -151,31 +134,6 @@ final class HeldDiskImpl implements HeldDisk {
     } catch (IllegalArgumentException _) {
       // A merge by this engine itself has told the chain.
     }
-  }
-
-  @Override
-  public void runJobs() {
-    UUID family = context.read(tx -> tx.disk(disk())).map(DiskRow::family).orElse(null);
-    if (family == null) {
-      return;
-    }
-    Waiting now = waiting(family);
-    Tried last = tried;
-    if (last != null && last.waiting.equals(now) && context.now() < last.millis + TRY_AGAIN) {
-      return;
-    }
-    tried = new Tried(now, context.now());
-    Problems.guard(() -> jobs.runAll(job -> job.family().equals(family)));
-  }
-
-  private Waiting waiting(UUID family) {
-    return context.read(tx ->
-        new Waiting(
-            tx.layersOfFamily(family),
-            tx.jobsOfFamily(found.site().row().id(), family).stream()
-                .filter(job -> job.state().ready())
-                .map(JobRow::id)
-                .toList()));
   }
 
   @Override
