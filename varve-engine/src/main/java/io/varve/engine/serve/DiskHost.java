@@ -30,6 +30,9 @@ public interface DiskHost {
   /// @throws io.varve.engine.NotFoundException if there is no such disk
   Known find(DiskAddress source);
 
+  /// The disk with this key; null if no pool has it. No layer is looked at.
+  @Nullable Known find(String key);
+
   /// @param address with its pool
   /// @param key the id of the disk, and `@` and the name for a snapshot
   record Known(DiskAddress address, String key) {}

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
 import java.io.IOException;
@@ -84,10 +82,9 @@ final class KeptPlaces {
     if (kept.containsKey(key)) {
       return;
     }
-    for (DiskView disk : varve.disks().list(null)) {
-      if (disk.id().toString().equals(key)) {
-        open(DiskHost.of(varve).find(DiskAddress.parse(disk.address())));
-      }
+    DiskHost.Known disk = DiskHost.of(varve).find(key);
+    if (disk != null) {
+      open(disk);
     }
   }
 

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.image.ExtentKind;
@@ -67,7 +65,7 @@ public final class LeftWrites {
     boolean all = true;
     for (String key : clients.keys()) {
       List<String> lines = Files.readAllLines(clients.about(key));
-      DiskView disk = find(key);
+      DiskHost.Known disk = DiskHost.of(varve).find(key);
       try {
         boolean waits = !lines.isEmpty() && lines.getFirst().equals(ClientNotes.boot());
         if (waits && lines.size() > 1) {
@@ -88,8 +86,8 @@ public final class LeftWrites {
     return all;
   }
 
-  private static String name(@Nullable DiskView disk, String key) {
-    return disk == null ? key : disk.address();
+  private static String name(DiskHost.@Nullable Known disk, String key) {
+    return disk == null ? key : disk.address().toString();
   }
 
   private void forget(String key, boolean waits) throws IOException {
@@ -101,13 +99,6 @@ public final class LeftWrites {
       Files.deleteIfExists(clients.about(key));
     }
     Files.deleteIfExists(clients.file(key, NOTES));
-  }
-
-  private @Nullable DiskView find(String key) {
-    return varve.disks().list(null).stream()
-        .filter(disk -> disk.id().toString().equals(key))
-        .findFirst()
-        .orElse(null);
   }
 
   /// @param layers of the disk, by their numbers
@@ -138,7 +129,7 @@ public final class LeftWrites {
     }
   }
 
-  private void putBack(DiskView disk, String key, Noted noted) throws IOException {
+  private void putBack(DiskHost.Known disk, String key, Noted noted) throws IOException {
     Path copied = clients.file(key, COPIED);
     List<Note> changes = List.of();
     boolean untouched = true;
@@ -151,7 +142,7 @@ public final class LeftWrites {
       // Before the disk is opened, which may change the files.
       untouched = noted.isUntouchedSince(left.lastAlive() + ALIVE_MILLIS);
     }
-    try (HeldDisk held = DiskHost.of(varve).open(DiskAddress.parse(disk.address()))) {
+    try (HeldDisk held = DiskHost.of(varve).open(disk.address())) {
       if (!Files.exists(copied)) {
         if (!untouched || !isTheSame(held, noted.layers.getLast())) {
           log.accept(

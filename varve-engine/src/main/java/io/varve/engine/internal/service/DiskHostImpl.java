@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Call;
@@ -14,6 +15,7 @@ import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -42,6 +44,25 @@ final class DiskHostImpl implements DiskHost {
       UUID id = found.disk().id();
       return new Known(address, snapshot == null ? id.toString() : id + "@" + snapshot);
     });
+  }
+
+  @Override
+  public @Nullable Known find(String key) {
+    UUID id;
+    try {
+      id = UUID.fromString(key);
+    } catch (IllegalArgumentException _) {
+      return null;
+    }
+    return Problems.guard(() -> parts.context().read(tx -> address(tx, id)))
+        .map(address -> new Known(address, key))
+        .orElse(null);
+  }
+
+  private static Optional<DiskAddress> address(CatalogTx tx, UUID id) {
+    return tx.disk(id)
+        .flatMap(
+            disk -> tx.pool(disk.pool()).map(pool -> DiskAddress.disk(pool.name(), disk.name())));
   }
 
   @Override
