@@ -25,6 +25,9 @@ module io.varve.image {
   exports io.varve.image.raw;
   exports io.varve.image.storage;
   exports io.varve.image;
+  exports io.varve.image.threads to
+      io.varve.engine,
+      io.varve.server;
   exports io.varve.image.words to
       io.varve.engine,
       io.varve.cli;

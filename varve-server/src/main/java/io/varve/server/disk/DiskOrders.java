@@ -4,20 +4,17 @@ package io.varve.server.disk;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.image.threads.Together;
 import io.varve.nbd.NbdServer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 
 /// What verbs of any program order of the disks that clients have open: "write into this new layer
 /// from now on" and "look at your chain again". One order at a time.
 public final class DiskOrders {
-  private static final int MOST_AT_ONCE = 8;
 
   private final ServedDisks disks;
   private final NbdServer server;
@@ -103,7 +100,7 @@ public final class DiskOrders {
         next.add(open.get(i).next(switches.get(i).overlay(), switches.get(i).layer()));
       }
       beginTogether(open, next);
-      settle(open, next);
+      Together.each(next, HeldDisk.Next::settle);
     } finally {
       for (HeldDisk.Next each : next) {
         each.close();
@@ -123,33 +120,6 @@ public final class DiskOrders {
       }
     } finally {
       holds.forEach(NbdServer.Hold::close);
-    }
-  }
-
-  /// Side by side: the store places what several files have to write in fewer steps.
-  private static void settle(List<OpenDisk> open, List<HeldDisk.Next> next) throws IOException {
-    if (open.size() == 1) {
-      next.getFirst().settle();
-      return;
-    }
-    List<IOException> failures = Collections.synchronizedList(new ArrayList<>());
-    try (ExecutorService threads =
-        Executors.newFixedThreadPool(Math.min(open.size(), MOST_AT_ONCE))) {
-      for (int i = 0; i < open.size(); i++) {
-
-        HeldDisk.Next its = next.get(i);
-        threads.execute(() -> {
-          try {
-            its.settle();
-          } catch (IOException | RuntimeException | Error e) {
-            // Whatever it was: the old layer may not be durable.
-            failures.add(e instanceof IOException io ? io : new IOException(e));
-          }
-        });
-      }
-    }
-    if (!failures.isEmpty()) {
-      throw failures.getFirst();
     }
   }
 

@@ -14,6 +14,7 @@ import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
+import io.varve.image.threads.Together;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -490,7 +491,7 @@ public final class Steps {
       context.step(verb, step.name);
     }
     if (step.apart && others != null) {
-      others.begin(step.work);
+      others.begin(step.work::run);
     } else {
       step.work.run();
     }

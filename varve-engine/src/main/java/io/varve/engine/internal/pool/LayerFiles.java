@@ -13,7 +13,6 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
-import io.varve.image.storage.FolderFlush;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -54,25 +53,10 @@ public final class LayerFiles {
   /// that could open that one for writing can open the new one. A program that is not root can give
   /// a file to nobody else, and needs not: the other layer is its own.
   public static void make(Path file, Qcow2CreateOptions options, Path replaced) throws IOException {
-    write(file, options, replaced);
-    flush(unfinished(file));
-    finish(file);
-  }
-
-  /// First step of [#make(Path, Qcow2CreateOptions, Path)].
-  public static void write(Path file, Qcow2CreateOptions options, Path replaced)
-      throws IOException {
     write(file, options);
     Ownership.of(replaced).giveTo(unfinished(file));
-  }
-
-  /// The other steps for many files of one folder, whose names are durable then too.
-  public static void finish(FolderFlush folder, List<Path> files) throws IOException {
-    folder.files(files.stream().map(LayerFiles::unfinished).toList());
-    for (Path file : files) {
-      finish(file);
-    }
-    folder.names();
+    flush(unfinished(file));
+    finish(file);
   }
 
   /// First step of [#make]: all bytes of the file, not yet durable.

@@ -25,12 +25,13 @@ import io.varve.image.qcow2.FirstTables;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.storage.FolderFlush;
+import io.varve.image.threads.Together;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Takes storage snapshots of disks that a VM has open, all at one instant. The next overlays are
@@ -238,25 +239,16 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
 
   /// Those of a folder share its flush, and the store writes them side by side.
   private static void overlays(List<Ready> ready, List<Taken> all) throws IOException {
-    for (Path folder : ready.stream().map(each -> each.site().folder()).distinct().toList()) {
-      try (FolderFlush flush = FolderFlush.open(folder)) {
-        List<Path> files = new ArrayList<>();
-        for (int i = 0; i < ready.size(); i++) {
-          PoolSite site = ready.get(i).site();
-          if (site.folder().equals(folder)) {
-            files.add(site.file(PoolSite.fileName(ready.get(i).next)));
-            write(ready.get(i), all.get(i), files.getLast());
-          }
-        }
-        LayerFiles.finish(flush, files);
-      }
-    }
+    Together.each(
+        IntStream.range(0, ready.size()).boxed().toList(), i -> overlay(ready.get(i), all.get(i)));
+    LiveDisk.flushFolders(ready.stream().map(Ready::disk).toList());
   }
 
-  private static void write(Ready it, Taken taken, Path file) throws IOException {
+  private static void overlay(Ready it, Taken taken) throws IOException {
+    Path file = it.site().file(PoolSite.fileName(it.next));
     Qcow2CreateOptions options =
         TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.atRest());
-    LayerFiles.write(file, options.withTables(it.tables), it.site().file(it.active));
+    LayerFiles.make(file, options.withTables(it.tables), it.site().file(it.active));
   }
 
   private static List<NewLayer> layers(List<Ready> ready) {

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.journal;
+package io.varve.image.threads;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class TogetherTest {
   @Test
   void eachGoesOnWhileOthersWait() throws IOException {
     CountDownLatch both = new CountDownLatch(2);
-    Steps.Work work =
+    Together.Work work =
         () -> {
           both.countDown();
           try {
@@ -66,5 +70,24 @@ class TogetherTest {
     }
     assertThat(Thread.interrupted()).isTrue();
     assertThat(ended[0]).isTrue();
+  }
+
+  @Test
+  void oneFailureKeepsNoneOfManyFromItsWork() {
+    List<Integer> all = IntStream.range(0, 100).boxed().toList();
+    Set<Integer> done = ConcurrentHashMap.newKeySet();
+
+    assertThatThrownBy(() ->
+            Together.each(
+                all,
+                each -> {
+                  done.add(each);
+                  if (each == 3) {
+                    throw new IOException("full");
+                  }
+                }))
+        .hasMessage("full");
+
+    assertThat(done).containsExactlyInAnyOrderElementsOf(all);
   }
 }
