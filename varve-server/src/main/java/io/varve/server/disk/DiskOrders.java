@@ -9,15 +9,23 @@ import io.varve.nbd.NbdServer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 
 /// What verbs of any program order of the disks that clients have open: "write into this new layer
-/// from now on" and "look at your chain again". One order at a time.
+/// from now on" and "look at your chain again". A disk takes one order at a time, and waits for no
+/// order to another disk.
 public final class DiskOrders {
 
   private final ServedDisks disks;
   private final NbdServer server;
+
+  /// The end of the last order to each disk, by its key. Guarded by itself.
+  private final Map<String, CompletableFuture<Boolean>> underWay = new HashMap<>();
 
   public DiskOrders(ServedDisks disks, NbdServer server) {
     this.disks = disks;
@@ -72,7 +80,11 @@ public final class DiskOrders {
   /// @throws BusyException if a disk is not open any more; nothing was done
   /// @throws IOException as well if an old layer could not be flushed: all disks go on in the new
   ///   ones then. Otherwise none does
-  public synchronized long switchTo(List<Switch> switches) throws IOException {
+  public long switchTo(List<Switch> switches) throws IOException {
+    return alone(switches.stream().map(Switch::key).toList(), () -> joinAndSwitch(switches));
+  }
+
+  private long joinAndSwitch(List<Switch> switches) throws IOException {
     List<OpenDisk> open = new ArrayList<>();
     try {
       for (Switch each : switches) {
@@ -139,12 +151,39 @@ public final class DiskOrders {
   }
 
   /// Lets go of layers that another program has merged away. False if nothing has changed.
-  public synchronized boolean lookAgain(String key) throws IOException {
-    return require(key).held().lookAgain();
+  public boolean lookAgain(String key) throws IOException {
+    return alone(List.of(key), () -> require(key).held().lookAgain());
   }
 
-  /// Returns when no order is under way.
-  public synchronized void settle() {
-    // Each order holds the lock.
+  /// Returns when the orders that came before have ended.
+  public void settle() {
+    List<CompletableFuture<Boolean>> before;
+    synchronized (underWay) {
+      before = List.copyOf(underWay.values());
+    }
+    before.forEach(CompletableFuture::join);
+  }
+
+  private interface Order<T> {
+    T run() throws IOException;
+  }
+
+  /// Runs an order after the earlier ones to the same disks.
+  private <T> T alone(List<String> keys, Order<T> order) throws IOException {
+    CompletableFuture<Boolean> end = new CompletableFuture<>();
+    List<CompletableFuture<Boolean>> before;
+    synchronized (underWay) {
+      before = keys.stream().map(underWay::get).filter(Objects::nonNull).toList();
+      keys.forEach(key -> underWay.put(key, end));
+    }
+    try {
+      before.forEach(CompletableFuture::join);
+      return order.run();
+    } finally {
+      synchronized (underWay) {
+        keys.forEach(key -> underWay.remove(key, end));
+      }
+      end.complete(true);
+    }
   }
 }
