@@ -28,6 +28,8 @@ record FileTarget(FileStat stat, long fixedSize, int blockSize, StorageCapabilit
   private static final Set<Long> KNOWN_TO_PUNCH =
       Set.of(FileSystemStat.EXT, FileSystemStat.XFS, FileSystemStat.BTRFS, FileSystemStat.TMPFS);
 
+  private static final Set<Long> NEVER_SHARE = Set.of(FileSystemStat.EXT, FileSystemStat.TMPFS);
+
   static FileTarget of(Fd fd, FileStat stat, FileAccess access) throws IOException {
     boolean writable = access == FileAccess.READ_WRITE;
     if (stat.isBlockDevice()) {
@@ -45,7 +47,7 @@ record FileTarget(FileStat stat, long fixedSize, int blockSize, StorageCapabilit
         1,
         new StorageCapabilities(
             writable && filePunches(fd, stat, system),
-            writable && fileShares(fd),
+            writable && !NEVER_SHARE.contains(system) && fileShares(fd),
             false,
             tellsHoles));
   }
