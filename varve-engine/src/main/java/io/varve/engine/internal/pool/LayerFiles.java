@@ -61,7 +61,7 @@ public final class LayerFiles {
 
   /// First step of [#make]: all bytes of the file, not yet durable.
   static void write(Path file, Qcow2CreateOptions options) throws IOException {
-    NewLayer.of(options).write(unfinished(file), options.identity());
+    NewLayer.of(options).write(unfinished(file), null);
   }
 
   /// Second step of [#make].

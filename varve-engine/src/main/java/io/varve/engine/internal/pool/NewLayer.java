@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.image.BackingReference;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.format.HeaderArea;
@@ -17,6 +18,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// The bytes of an empty layer, put together once and written as often as there are layers that
@@ -27,6 +30,11 @@ public final class NewLayer {
   private static final int BLOCK = 4096;
 
   private static final byte[] ZEROS = new byte[BLOCK];
+
+  private static final int MOST_SHAPES = 32;
+
+  /// Overlays that were laid out, by [#shape].
+  private static final Map<List<Object>, NewLayer> OVERLAYS = new ConcurrentHashMap<>();
 
   /// A stretch of the file that is not zero.
   private record Piece(long position, ByteBuffer bytes) {}
@@ -42,6 +50,43 @@ public final class NewLayer {
   }
 
   public static NewLayer of(Qcow2CreateOptions options) throws IOException {
+    BackingReference backing = options.backing();
+    VarveIdentity own = options.identity();
+    if (backing == null
+        || own == null
+        || options.encryption() != null
+        || options.dataFile() != null) {
+      return layOut(options);
+    }
+    List<Object> shape = shape(options);
+    NewLayer like = OVERLAYS.get(shape);
+    if (like == null) {
+      like = layOut(options);
+      if (OVERLAYS.size() >= MOST_SHAPES) {
+        OVERLAYS.clear();
+      }
+      OVERLAYS.put(shape, like);
+    }
+    HeaderArea header = like.header.withBacking(backing.name(), backing.format()).withIdentity(own);
+    return new NewLayer(header, like.tables, like.length);
+  }
+
+  /// All options of a plain overlay but its backing file and its identity.
+  private static List<Object> shape(Qcow2CreateOptions o) {
+    return List.of(
+        o.size(),
+        o.version(),
+        o.clusterBits(),
+        o.refcountOrder(),
+        o.extendedL2(),
+        o.lazyRefcounts(),
+        o.compression(),
+        o.preallocation(),
+        o.qemuLayout(),
+        o.tables());
+  }
+
+  private static NewLayer layOut(Qcow2CreateOptions options) throws IOException {
     MemoryStorage image = new MemoryStorage("new layer");
     Qcow2Create.create(image, options);
     ByteBuffer first = ByteBuffer.allocate(1 << options.clusterBits());
@@ -101,7 +146,10 @@ public final class NewLayer {
       }
       if (start < bytes.length) {
         int count = Math.min(end, bytes.length) - start;
-        pieces.add(new Piece(position + start, ByteBuffer.wrap(bytes, start, count).slice()));
+        pieces.add(
+            new Piece(
+                position + start,
+                ByteBuffer.wrap(Arrays.copyOfRange(bytes, start, start + count))));
       }
     }
   }

@@ -164,7 +164,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
-      List<Integer> tables = FirstTables.of(layer.storage(), TABLES);
+      List<Integer> tables =
+          runner.vm().flushesBehind() ? List.of() : FirstTables.of(layer.storage(), TABLES);
       return new Ready(disk, active, standing, layer.info(), tables, context.newId());
     }
   }

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.pool;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.MemoryStorage;
+import io.varve.testkit.SeededTest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.io.TempDir;
+
+class NewLayerTest {
+  @TempDir Path folder;
+
+  @SeededTest(1)
+  void anOverlayHasNothingOfThoseBeforeIt(RandomGenerator random) throws IOException {
+    for (int i = 0; i < 60; i++) {
+      String name = "n".repeat(random.nextInt(1, 40));
+      Qcow2CreateOptions options =
+          Qcow2CreateOptions.ofSize(random.nextLong(1, 3) << 30)
+              .withClusterBits(random.nextInt(15, 17))
+              .withExtendedL2(random.nextBoolean())
+              .withTables(random.nextBoolean() ? List.of() : List.of(1))
+              .withBacking(Overlays.reference(name + ".qcow2"))
+              .withIdentity(
+                  VarveIdentity.active(new UUID(1, i), new UUID(2, i), new UUID(3, i), name, i));
+      MemoryStorage expected = new MemoryStorage("expected");
+      Qcow2Create.create(expected, options);
+
+      NewLayer.of(options).write(folder.resolve("made"), null);
+
+      assertThat(Files.readAllBytes(folder.resolve("made"))).isEqualTo(expected.toByteArray());
+    }
+  }
+}
