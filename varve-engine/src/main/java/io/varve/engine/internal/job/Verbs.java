@@ -93,7 +93,7 @@ public final class Verbs {
                   }
                 });
         if (done.isPresent()) {
-          follow(found);
+          definitions.follow(List.of(found));
           return done.get();
         }
       }
@@ -121,13 +121,6 @@ public final class Verbs {
     waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
   }
 
-  private void follow(Resolver.Found before) {
-    DiskRow now = context.read(tx -> tx.disk(before.disk().id())).orElse(null);
-    if (now != null && !now.activeLayer().equals(before.disk().activeLayer())) {
-      definitions.follow(new Resolver.Found(before.site(), now), before.disk().activeLayer());
-    }
-  }
-
   /// What a verb does to several disks under the locks of all.
   @FunctionalInterface
   public interface OnDisks<T> {
@@ -145,7 +138,7 @@ public final class Verbs {
         Optional<T> done =
             withRoom(families, () -> locked(new ArrayDeque<>(families.entrySet()), disks, verb));
         if (done.isPresent()) {
-          disks.forEach(this::follow);
+          definitions.follow(disks);
           return done.get();
         }
       }

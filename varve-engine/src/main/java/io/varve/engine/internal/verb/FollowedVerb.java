@@ -9,6 +9,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Definitions;
 import java.io.IOException;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -31,9 +32,8 @@ public record FollowedVerb(JournaledVerb verb, Context context, Definitions defi
     UUID id = intent.args().id("disk");
     DiskRow before = disk(id);
     verb.recover(site, intent, crashed);
-    DiskRow now = disk(id);
-    if (before != null && now != null && !before.activeLayer().equals(now.activeLayer())) {
-      definitions.follow(new Resolver.Found(site, now), before.activeLayer());
+    if (before != null) {
+      definitions.follow(List.of(new Resolver.Found(site, before)));
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -27,18 +29,24 @@ public final class Definitions {
     this.runners = runners;
   }
 
-  /// The disk writes to another layer than before.
+  /// A disk writes to another layer than before.
   ///
   /// @param before the layer that it wrote to, which may be gone
-  public void follow(Resolver.Found disk, UUID before) {
-    if (!disk.site().virtual()) {
-      return;
-    }
+  private record Moved(Resolver.Found disk, UUID before) {}
+
+  /// Follows those of these disks that write to another layer by now.
+  ///
+  /// @param disks as they were before a verb
+  public void follow(List<Resolver.Found> disks) {
     try {
+      List<Moved> moved = context.read(tx -> moved(tx, disks));
+      if (moved.isEmpty()) {
+        return;
+      }
       for (VmBook.Entry entry : runners.book().all()) {
         // Clients of a server ask for disks by name.
         if (!OwnServer.is(entry.address())) {
-          follow(entry, disk, before);
+          follow(entry, moved);
         }
       }
     } catch (IOException | RuntimeException _) {
@@ -46,16 +54,30 @@ public final class Definitions {
     }
   }
 
-  private void follow(VmBook.Entry entry, Resolver.Found disk, UUID before) {
+  private static List<Moved> moved(CatalogTx tx, List<Resolver.Found> disks) {
+    List<Moved> moved = new ArrayList<>();
+    for (Resolver.Found each : disks) {
+      UUID before = each.disk().activeLayer();
+      DiskRow now = tx.disk(each.disk().id()).orElse(null);
+      if (each.site().virtual() && now != null && !now.activeLayer().equals(before)) {
+        moved.add(new Moved(new Resolver.Found(each.site(), now), before));
+      }
+    }
+    return moved;
+  }
+
+  private void follow(VmBook.Entry entry, List<Moved> moved) {
     try (Runner runner = runners.connect(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
         return;
       }
-      LayerRow active = Layers.active(context, disk.disk());
       List<NewLayer> layers = new ArrayList<>();
       for (VmDisk each : runner.vm().disks()) {
-        if (isOlder(each.file(), disk, active.id(), before)) {
-          layers.add(new NewLayer(each, disk.site().file(active), active.id()));
+        for (Moved it : moved) {
+          LayerRow active = Layers.active(context, it.disk.disk());
+          if (isOlder(each.file(), it.disk, active.id(), it.before)) {
+            layers.add(new NewLayer(each, it.disk.site().file(active), active.id()));
+          }
         }
       }
       if (!layers.isEmpty()) {
