@@ -2,7 +2,6 @@
 package io.varve.engine.internal.journal;
 
 import java.lang.reflect.Constructor;
-import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Path;
@@ -20,6 +19,18 @@ import org.jspecify.annotations.Nullable;
 /// Of a list of records the journal has the number, and each of them with its place before the
 /// names of its components: `disks` is 2, and `d0.name` and `d1.name` are two values.
 final class Fields {
+  private static final ClassValue<RecordComponent[]> COMPONENTS =
+      new ClassValue<>() {
+        @Override
+        protected RecordComponent[] computeValue(Class<?> type) {
+          RecordComponent[] components = type.getRecordComponents();
+          for (RecordComponent each : components) {
+            each.getAccessor().setAccessible(true);
+          }
+          return components;
+        }
+      };
+
   private Fields() {}
 
   static Args write(Record record) {
@@ -28,10 +39,8 @@ final class Fields {
 
   private static Args write(Record record, String place, Args args) {
     try {
-      for (RecordComponent component : record.getClass().getRecordComponents()) {
-        Method accessor = component.getAccessor();
-        accessor.setAccessible(true);
-        Object value = accessor.invoke(record);
+      for (RecordComponent component : COMPONENTS.get(record.getClass())) {
+        Object value = component.getAccessor().invoke(record);
         String key = place + key(component);
         if (itemOf(component) != null && value instanceof List<?> list) {
           args.with(key, list.size());
@@ -75,7 +84,7 @@ final class Fields {
   }
 
   private static <R extends Record> R read(Class<R> type, String place, Args args) {
-    RecordComponent[] components = type.getRecordComponents();
+    RecordComponent[] components = COMPONENTS.get(type);
     Class<?>[] types = new Class<?>[components.length];
     @Nullable Object[] values = new @Nullable Object[components.length];
     for (int i = 0; i < components.length; i++) {

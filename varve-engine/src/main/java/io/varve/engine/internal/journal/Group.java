@@ -8,11 +8,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.UUID;
 
 /// The intents of one verb on several disks: each holds the same `group`. Whether the verb goes
 /// forward or back is noted in all of them before the first disk is dealt with. That one may be
@@ -71,15 +67,18 @@ public final class Group {
 
   /// Notes whether it goes forward.
   public void decide(boolean forward, Note note) throws IOException {
-    Map<UUID, Args> noted = new HashMap<>();
+    List<IntentRow> noted = new ArrayList<>();
     for (Left each : left()) {
-      noted.put(each.row.id(), note.add(each).with(FORWARD, forward));
+      noted.add(each.row.withArgs(note.add(each).with(FORWARD, forward).encode()));
     }
     context.write(tx -> {
-      for (Left each : left(tx)) {
-        tx.deleteIntent(each.row.id());
-        Args args = Objects.requireNonNull(noted.get(each.row.id()));
-        tx.insert(each.row.withArgs(args.encode()));
+      for (IntentRow row : noted) {
+        // Another program may have dealt with a disk meanwhile.
+        if (tx.intents(row.pool(), row.family()).stream()
+            .anyMatch(each -> each.id().equals(row.id()))) {
+          tx.deleteIntent(row.id());
+          tx.insert(row);
+        }
       }
     });
   }

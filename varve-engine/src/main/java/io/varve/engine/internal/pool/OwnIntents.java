@@ -9,7 +9,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -32,11 +31,14 @@ public final class OwnIntents {
   ///
   /// @param durable whether it is still needed after the host has crashed
   public void note(UUID intent, String args, boolean durable) throws IOException {
-    Files.createDirectories(folder);
-    Path unfinished = folder.resolve(intent + PoolSite.UNFINISHED);
+    if (!Files.isDirectory(folder)) {
+      Files.createDirectories(folder);
+    }
+    // Of a note that need not be durable, recovery asks only whether it is there.
+    Path written = durable ? folder.resolve(intent + PoolSite.UNFINISHED) : file(intent);
     try (FileChannel channel =
         FileChannel.open(
-            unfinished,
+            written,
             StandardOpenOption.CREATE,
             StandardOpenOption.TRUNCATE_EXISTING,
             StandardOpenOption.WRITE)) {
@@ -48,9 +50,8 @@ public final class OwnIntents {
         channel.force(true);
       }
     }
-    Files.move(unfinished, file(intent), StandardCopyOption.ATOMIC_MOVE);
     if (durable) {
-      Directories.flush(folder);
+      Directories.replace(written, file(intent));
     }
   }
 
