@@ -5,10 +5,12 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.serve.DiskHost;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +26,7 @@ public final class WaitingClients {
 
   private final Context context;
   private final Runners runners;
+  private volatile @Nullable String boot;
 
   public WaitingClients(Context context, Runners runners) {
     this.context = context;
@@ -42,7 +45,10 @@ public final class WaitingClients {
   public void requireNone(List<UUID> disks) throws IOException {
     Path socket = runners.book().server().socket();
     for (UUID disk : disks) {
-      if (note(socket, disk).size() > 1 && runners.serverIsGone()) {
+      if (note(socket, disk).size() > 1) {
+        if (!runners.serverIsGone()) {
+          return;
+        }
         throw new BusyException(
             ProblemCode.BUSY,
             "varve serve was killed, and a VM waits for it to come back with this disk",
@@ -68,20 +74,33 @@ public final class WaitingClients {
     }
   }
 
-  /// What the server has noted of the clients of a disk; empty if there are none. With the host the
-  /// VM has ended, too.
+  /// The first two lines that the server has noted of the clients of a disk; empty if there are
+  /// none. With the host the VM has ended, too.
   ///
   /// @param socket of the server; null if there is none
-  private static List<String> note(@Nullable Path socket, UUID disk) throws IOException {
+  private List<String> note(@Nullable Path socket, UUID disk) throws IOException {
     if (socket == null) {
       return List.of();
     }
-    try {
-      List<String> lines = Files.readAllLines(socket.resolveSibling(disk + DiskHost.CLIENTS));
-      boolean now = !lines.isEmpty() && lines.getFirst().equals(Files.readString(BOOT).strip());
+    try (BufferedReader in =
+        Files.newBufferedReader(socket.resolveSibling(disk + DiskHost.CLIENTS))) {
+      List<String> lines = new ArrayList<>();
+      for (String line; lines.size() < 2 && (line = in.readLine()) != null; ) {
+        lines.add(line);
+      }
+      boolean now = !lines.isEmpty() && lines.getFirst().equals(boot());
       return now ? lines : List.of();
     } catch (NoSuchFileException _) {
       return List.of();
     }
+  }
+
+  private String boot() throws IOException {
+    String known = boot;
+    if (known == null) {
+      known = Files.readString(BOOT).strip();
+      boot = known;
+    }
+    return known;
   }
 }
