@@ -93,6 +93,11 @@ final class BooksTx implements CatalogTx {
   /// The one row that a search finds, wherever it is.
   private <R> Optional<R> anywhere(
       Function<CatalogTx, Optional<R>> search, Function<R, UUID> poolOf) {
+    CatalogTx likely = pools.lastUsed();
+    Optional<R> near = search.apply(likely);
+    if (near.isPresent() && pools.has(likely, poolOf.apply(near.get()))) {
+      return near;
+    }
     for (CatalogTx each : pools.everywhere()) {
       Optional<R> row = search.apply(each).filter(found -> pools.has(each, poolOf.apply(found)));
       if (row.isPresent()) {

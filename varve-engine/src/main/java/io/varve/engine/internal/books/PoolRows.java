@@ -39,7 +39,12 @@ final class PoolRows {
   }
 
   Optional<PoolRow> find(UUID id) {
-    return pools.stream().filter(pool -> pool.id().equals(id)).findFirst();
+    for (PoolRow pool : pools) {
+      if (pool.id().equals(id)) {
+        return Optional.of(pool);
+      }
+    }
+    return Optional.empty();
   }
 
   private CatalogTx home() {
@@ -90,6 +95,18 @@ final class PoolRows {
         find(pool).orElseThrow(() -> new CatalogConflictException("pool " + pool + " is gone"));
     PoolBook book = book(row);
     return book == null ? home() : change(book);
+  }
+
+  /// The books that [#everywhere] begins with, where most searches end. No rows if there are none.
+  CatalogTx lastUsed() {
+    PoolRow last = null;
+    for (PoolRow pool : pools) {
+      if (last == null || books.lastUse(pool.id()) > books.lastUse(last.id())) {
+        last = pool;
+      }
+    }
+    PoolBook book = last == null ? null : book(last);
+    return book == null ? NOTHING : read(book, false);
   }
 
   /// All places that have rows, one after another as they are asked for.
