@@ -81,7 +81,7 @@ final class ClonesImpl implements Clones {
     LayerRow base = parts.context().read(tx -> Layers.require(tx, row.layer()));
     List<UUID> disks = parts.cloneLinked().make(found.site(), base, names);
     String from = found.address() + "@" + snapshot;
-    return parts.diskViews().ofNew(found.site(), base.family(), disks).stream()
+    return parts.diskViews().ofNew(found.site(), disks).stream()
         .map(view -> new CloneOutcome(view, from, taken, 0, 0, 0))
         .toList();
   }

@@ -12,6 +12,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FileFacts;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SpaceView;
@@ -21,9 +22,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -41,24 +40,35 @@ public final class DiskViews {
     return of(found, context.read(tx -> Family.read(tx, found.disk().family())));
   }
 
-  /// Of disks that were just made, all alike: one of their files is looked at, for all.
-  public List<DiskView> ofNew(PoolSite site, UUID familyId, List<UUID> disks) {
-    Family family = context.read(tx -> Family.read(tx, familyId));
-    List<DiskView> views = new ArrayList<>(disks.size());
-    Look look = null;
-    for (UUID id : disks) {
-      DiskRow disk = Objects.requireNonNull(family.disk(id));
-      Resolver.Found found = new Resolver.Found(site, disk);
-      if (look == null) {
-        DiskView first = of(found, family);
-        look = new Look(first.size(), first.changedSince(), first.space());
-        views.add(first);
-      } else {
-        Path file = site.file(PoolSite.fileName(disk.activeLayer()));
-        views.add(view(found, family, file, List.of(), look, missingBase(family, disk)));
-      }
-    }
-    return views;
+  /// Of fast clones of one snapshot that were just made, all alike. One of their files is looked
+  /// at, and none of their relatives.
+  public List<DiskView> ofNew(PoolSite site, List<UUID> disks) {
+    List<DiskRow> rows =
+        context.read(tx -> disks.stream().map(id -> Layers.requireDisk(tx, id)).toList());
+    DiskRow one = rows.getFirst();
+    Family near = context.read(tx -> Family.near(tx, one, one.activeLayer()));
+    List<LayerRow> chain =
+        context.read(tx -> Layers.chain(tx, Layers.require(tx, one.activeLayer())));
+    DiskView first = of(new Resolver.Found(site, one), near, chain);
+    return rows.stream()
+        .map(disk ->
+            new DiskView(
+                disk.id(),
+                first.pool(),
+                disk.name(),
+                first.poolKind(),
+                first.format(),
+                first.size(),
+                site.file(PoolSite.fileName(disk.activeLayer())),
+                chain.size(),
+                0,
+                first.parent(),
+                first.changedSince(),
+                first.clonedFrom(),
+                first.created(),
+                first.space(),
+                first.problem()))
+        .toList();
   }
 
   /// Tells of a verb that was cut short and could not be dealt with for this look.
@@ -68,6 +78,11 @@ public final class DiskViews {
   }
 
   public DiskView of(Resolver.Found found, Family family) {
+    return of(found, family, family.chain(found.disk().activeLayer()));
+  }
+
+  /// @param chain all layers that the disk reads, also those that `family` lacks
+  private DiskView of(Resolver.Found found, Family family, List<LayerRow> chain) {
     DiskRow disk = found.disk();
     LayerRow active = family.layer(disk.activeLayer());
     if (active == null) {
@@ -89,7 +104,7 @@ public final class DiskViews {
           said.frozen()
               ? "it has gone on in a newer file than the books of its pool tell: varve pool rescan "
                   + found.site().row().name()
-              : missingBase(family, disk);
+              : missingBase(chain.getLast());
       return view(found, family, file, inside, look, problem);
     } catch (IOException e) {
       return view(found, family, file, List.of(), Look.NOTHING, problem(found.site(), e));
@@ -106,8 +121,7 @@ public final class DiskViews {
     }
   }
 
-  private static @Nullable String missingBase(Family family, DiskRow disk) {
-    LayerRow lowest = family.chain(disk.activeLayer()).getLast();
+  private static @Nullable String missingBase(LayerRow lowest) {
     return lowest.parent() == null
         ? null
         : "its base " + PoolSite.fileName(lowest.parent()) + " is missing";

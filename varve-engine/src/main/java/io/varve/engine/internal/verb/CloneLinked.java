@@ -57,9 +57,8 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     super("clone-fast", Batch.class, context, journal);
   }
 
-  /// Makes one disk per name, under the family's lock. Returns their ids.
+  /// Makes one disk per name, under the family's lock; the names are free. Returns their ids.
   public List<UUID> make(PoolSite site, LayerRow base, List<String> names) throws IOException {
-    requireFree(site, names);
     Standing.require(context, site, base);
     Qcow2Info info;
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(base))) {
