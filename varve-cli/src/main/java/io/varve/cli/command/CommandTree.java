@@ -62,11 +62,17 @@ public final class CommandTree {
     return run(new Root(terminal), arguments);
   }
 
+  static int run(Root root, String[] arguments) {
+    return run(root, () -> commandLine(root, arguments), arguments);
+  }
+
   /// As [#run(Terminal, String...)], for a program that runs commands inside.
-  static int run(Root root, String... arguments) {
+  ///
+  /// @param parser of that root, for the command that the arguments name
+  static int run(Root root, Supplier<CommandLine> parser, String... arguments) {
     Terminal terminal = root.terminal();
     try {
-      int code = commandLine(root, arguments).execute(arguments);
+      int code = parser.get().execute(arguments);
       terminal.flush();
       return code;
     } catch (Throwable e) {
@@ -81,7 +87,8 @@ public final class CommandTree {
     return commandLine(root, all);
   }
 
-  private static CommandLine commandLine(Root root, String[] arguments) {
+  /// As much of the tree as the first two words need.
+  static CommandLine commandLine(Root root, String[] arguments) {
     int first = firstWord(arguments);
     String name = first < arguments.length ? arguments[first] : "";
     if (!COMMANDS.containsKey(name) || WHOLE_TREE.contains(name)) {

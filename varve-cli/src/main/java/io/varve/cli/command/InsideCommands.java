@@ -10,9 +10,20 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import picocli.CommandLine;
 
 /// Runs commands for the API of the server, on the server's engine.
 final class InsideCommands implements Commands {
+  /// The second word may be the name of a disk, and there is no end to those.
+  private static final int MOST_SPARES = 64;
+
+  /// By the first two words. A parser takes milliseconds to make, so the next one is made beside a
+  /// verb.
+  private final Map<List<String>, CompletableFuture<Ready>> spares = new ConcurrentHashMap<>();
+
   private final Varve varve;
   private final Terminal outer;
 
@@ -21,8 +32,11 @@ final class InsideCommands implements Commands {
     this.outer = outer;
   }
 
-  @Override
-  public Outcome run(List<String> words) {
+  /// A command that is ready for its arguments, and serves one request.
+  private record Ready(
+      Root root, CommandLine parser, ByteArrayOutputStream out, ByteArrayOutputStream err) {}
+
+  private Ready prepare(List<String> verb) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     Terminal terminal =
@@ -33,18 +47,37 @@ final class InsideCommands implements Commands {
             Terminal.Tty.NONE,
             outer.environment(),
             outer.clock());
+    Root root = new Root(terminal, varve);
+    return new Ready(root, CommandTree.commandLine(root, verb.toArray(String[]::new)), out, err);
+  }
+
+  private Ready take(List<String> verb) {
+    CompletableFuture<Ready> spare = spares.remove(verb);
+    if (spares.size() >= MOST_SPARES) {
+      spares.clear();
+    }
+    Ready ready = spare == null ? prepare(verb) : spare.join();
+    spares.put(verb, CompletableFuture.supplyAsync(() -> prepare(verb)));
+    return ready;
+  }
+
+  @Override
+  public Outcome run(List<String> words) {
+    Ready ready = take(words.stream().limit(2).toList());
     List<String> all = new ArrayList<>(words);
     all.addAll(List.of("--json", "--yes"));
-    Root root = new Root(terminal, varve);
+
     // An address of the API means one thing, and nobody is asked before it goes.
     int code =
         words.contains("delete") && words.stream().anyMatch(Glob::isOne)
             ? ErrorReport.of(
-                root,
+                ready.root,
                 new UsageException("a pattern deletes nothing here", "name what is to go"),
                 "--json")
-            : CommandTree.run(root, all.toArray(String[]::new));
+            : CommandTree.run(ready.root, ready::parser, all.toArray(String[]::new));
     return new Outcome(
-        code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+        code,
+        ready.out.toString(StandardCharsets.UTF_8),
+        ready.err.toString(StandardCharsets.UTF_8));
   }
 }

@@ -167,6 +167,14 @@ class InsideCommandsTest {
     assertThat(get("/pools/p/disks/b").status()).isEqualTo(404);
   }
 
+  @Test
+  void noOptionOutlivesItsRequest() throws IOException {
+    post("/pools/p/disks/a/clones", Map.of("name", "many", "count", 2), 201);
+    post("/pools/p/disks/a/clones", Map.of("name", "one"), 201);
+
+    assertThat(varve.disks().list("p")).hasSize(4).anyMatch(disk -> disk.name().equals("one"));
+  }
+
   /// On the command line a pattern is shown with all that it means before it goes.
   @Test
   void aPatternDeletesNothing() throws IOException {

@@ -13,6 +13,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import jdk.net.ExtendedSocketOptions;
 import jdk.net.UnixDomainPrincipal;
@@ -41,6 +43,8 @@ public final class HttpListener implements Closeable {
   private final Set<SocketChannel> open = ConcurrentHashMap.newKeySet();
   private final Semaphore room = new Semaphore(MOST_CONNECTIONS);
   private final UserPrincipal owner;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("api-client").factory());
 
   private HttpListener(Path socket, ServerSocketChannel listening, HttpServerRequestHandler to)
       throws IOException {
@@ -71,13 +75,14 @@ public final class HttpListener implements Closeable {
       try {
         SocketChannel client = listening.accept();
         open.add(client);
-        Thread.ofPlatform().daemon().name("api-client").start(() -> serve(client));
+        threads.execute(() -> serve(client));
       } catch (IOException _) {
         // Closed, or out of file descriptors for a moment.
         room.release();
         pause();
       }
     }
+    threads.shutdown();
   }
 
   private static void pause() {
