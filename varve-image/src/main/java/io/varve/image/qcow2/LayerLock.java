@@ -2,6 +2,7 @@
 package io.varve.image.qcow2;
 
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +45,7 @@ final class LayerLock {
 
   private final @Nullable BooleanSupplier standstill;
   private volatile boolean unchanged;
+  private final AtomicLong indexChanges = new AtomicLong();
 
   LayerLock() {
     this(null);
@@ -152,6 +154,14 @@ final class LayerLock {
     if (unchanged) {
       unchanged = false;
     }
+    // Second, so that a flush that follows a look at the count finds the change.
+    if (isMine()) {
+      indexChanges.incrementAndGet();
+    }
+  }
+
+  long indexChanges() {
+    return indexChanges.get();
   }
 
   /// True if nothing has changed since the last call of [#seal].

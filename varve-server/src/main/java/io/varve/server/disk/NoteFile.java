@@ -163,6 +163,11 @@ final class NoteFile implements Closeable {
     return due;
   }
 
+  /// All notes made so far go with the flush of any higher turn.
+  synchronized long turns() {
+    return turns;
+  }
+
   /// Called before a flush. Later notes go to the other half, if that is empty.
   ///
   /// @return what [#flushed] takes

@@ -5,6 +5,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
+import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.server.disk.NoteFile.Note;
 import java.io.Closeable;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 
 /// Where the writes lie that clients have not flushed yet.
 ///
@@ -44,11 +46,27 @@ final class UnflushedWrites implements Closeable {
   /// Of the next layer. Guarded by this.
   private int next;
 
+  /// The index as the file has it; no note is older. Null if unknown.
+  private volatile @Nullable Index durable;
+
+  /// A state of the active layer's index.
+  private record Index(Qcow2Layer layer, long changes) {
+    static @Nullable Index of(Chain disk) {
+      return disk.top() instanceof Qcow2Layer top ? new Index(top, top.indexChanges()) : null;
+    }
+
+    boolean isThatOf(Chain disk) {
+      return disk.top() == layer && layer.indexChanges() == changes;
+    }
+  }
+
   /// The layer that the last note was about, and its number.
   private record Known(Layer layer, int number) {}
 
+  /// @param disk that was just opened
   UnflushedWrites(String key, Chain disk, ClientNotes clients) throws IOException {
     this.disk = disk;
+    this.durable = Index.of(disk);
     this.clients = clients;
     this.key = key;
     this.about = clients.about(key);
@@ -87,6 +105,7 @@ final class UnflushedWrites implements Closeable {
   /// A snapshot was taken: all that was written before it is durable. Its layer may be merged from
   /// now on, and notes of it lead nowhere.
   void snapshotTaken(long turn) throws IOException {
+    durable = null;
     int first = number(disk.top());
     Files.writeString(about, LeftWrites.FROM + first + "\n", StandardOpenOption.APPEND);
     notes.flushed(turn);
@@ -105,7 +124,13 @@ final class UnflushedWrites implements Closeable {
 
   /// Notes a range that was written or zeroed, before the client has its answer.
   void changed(long offset, long length) throws IOException {
-    note(offset, length, true);
+    Index inFile = durable;
+    if (inFile != null && inFile.isThatOf(disk)) {
+      // An overwrite in place: the index in the file leads to it.
+      lives();
+    } else {
+      note(offset, length, true);
+    }
   }
 
   /// Notes the zeros that a discard has left: else an older write would come back in their place.
@@ -149,9 +174,14 @@ final class UnflushedWrites implements Closeable {
 
   /// Flushes the disk. What was noted before need not be noted any more.
   void flush() throws IOException {
+    Index index = Index.of(disk);
+    long before = notes.turns();
     long turn = notes.turn();
     disk.flush();
     notes.flushed(turn);
+    if (turn > before) {
+      durable = index;
+    }
     behind.set(false);
     lives();
   }

@@ -35,8 +35,7 @@ class UnflushedWritesTest {
   @Test
   void aLayerThatWasMergedIsForgotten() throws Exception {
     Path first = make("first", null);
-    try (Chain chain =
-            Chain.open(first, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
+    try (Chain chain = open(first);
         UnflushedWrites writes = notesOf(chain)) {
       Path before = first;
       for (String name : new String[] {"second", "third"}) {
@@ -87,8 +86,7 @@ class UnflushedWritesTest {
   @Test
   void aSnapshotEndsTheNotesOfItsLayer() throws IOException {
     Path first = make("first", null);
-    try (Chain chain =
-            Chain.open(first, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
+    try (Chain chain = open(first);
         UnflushedWrites writes = notesOf(chain)) {
       write(chain, writes);
       snapshot(chain, writes, "second", first);
@@ -96,6 +94,44 @@ class UnflushedWritesTest {
 
       assertThat(noted()).extracting(NoteFile.Note::layer).containsExactly(1);
     }
+  }
+
+  @Test
+  void anOverwriteNeedsANoteOnlyWhileTheIndexIsNotDurable() throws IOException {
+    try (Chain chain = open(make("first", null));
+        UnflushedWrites writes = notesOf(chain)) {
+      write(chain, writes);
+      write(chain, writes);
+      assertThat(noted()).hasSize(2);
+
+      writes.flush();
+      write(chain, writes);
+      assertThat(noted()).isEmpty();
+
+      chain.discard(GuestOffset.of(0), SIZE);
+      write(chain, writes);
+      assertThat(noted()).hasSize(1);
+    }
+  }
+
+  /// Put back after a kill, the zeros would cover an overwrite that has no note.
+  @Test
+  void anOverwriteIsNotedWhileOlderNotesAreLeft() throws IOException {
+    try (Chain chain = open(make("first", null));
+        UnflushedWrites writes = notesOf(chain)) {
+      writes.snapshotBegins();
+      writes.discarded(0, SIZE);
+      write(chain, writes);
+      writes.flush();
+
+      write(chain, writes);
+
+      assertThat(noted()).hasSize(3);
+    }
+  }
+
+  private static Chain open(Path file) throws IOException {
+    return Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
   }
 
   private UnflushedWrites notesOf(Chain chain) throws IOException {
