@@ -13,7 +13,6 @@ import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
 import io.varve.server.client.ServeLink;
 import io.varve.server.client.ServerCall;
-import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -25,6 +24,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 /// Asks a server for verbs on disks that clients have open, for `dev/bench-serve`: FOLDER PROGRAM
 /// ROUNDS LAYERS.
@@ -33,7 +33,7 @@ final class ServeBench {
   private static final int BLOCK = 4096;
   private static final int MANY = 1000;
   private static final int POOLS = 5;
-  private static final int WRITERS = 4;
+  private static final int SNAPSHOTS = 100;
 
   private final Path folder;
   private final int rounds;
@@ -85,7 +85,7 @@ final class ServeBench {
     try (Varve varve =
         Varve.open(EngineConfig.of(home(), SqliteCatalog.open(home().resolve("catalog.db"))))) {
       varve.pools().create(PoolSpec.virtual("p", folder.resolve("p")));
-      for (String name : List.of("deep", "flat", "busy", "0", "1", "2", "3", "4", "5", "6", "7")) {
+      for (String name : List.of("deep", "flat", "0", "1", "2", "3", "4", "5", "6", "7")) {
         varve.disks().create("p", name, DiskSpec.of(SIZE));
       }
       for (int i = 1; i < layers; i++) {
@@ -227,80 +227,96 @@ final class ServeBench {
     row("fast clones of a snapshot: 1, " + MANY + " at once", times);
   }
 
-  /// The longest write while a snapshot is taken, and in as long a time without one.
+  /// The longest write while a snapshot is taken. A thread that only sleeps shows for how long the
+  /// machine ran nothing of this process meanwhile.
   private void pauses() throws IOException, InterruptedException {
-    int snapshots = 100;
-    double[][] times = new double[2][snapshots];
-    try (Writers writers = new Writers()) {
-      Thread.sleep(2000);
-      for (int i = 0; i < snapshots; i++) {
-        writers.forget();
-        double taken = post("/pools/p/disks/busy/snapshots", named("b" + i));
-        times[1][i] = writers.longest();
-        writers.forget();
-        Thread.sleep(Math.round(taken));
-        times[0][i] = writers.longest();
-      }
-    }
-    row("longest of the random writes meanwhile: no snapshot, a snapshot (100 of each)", times);
+    System.out.println(
+        "\n"
+            + "| 100 snapshots beside random writes | longest sleep of 0.2 ms | longest write |"
+            + " ratio |\n"
+            + "|---|---|---|---|");
+    pauses("one client that sleeps after each", 1, true);
+    pauses("one client at full speed", 1, false);
+    pauses("four clients at full speed", 4, false);
   }
 
-  /// Clients that write 4 KiB anywhere, one request after the other, and never flush.
-  private final class Writers implements Closeable {
-    private final AtomicLong longest = new AtomicLong();
-    private final AtomicLong[] ended = new AtomicLong[WRITERS];
-    private final List<Thread> threads = new ArrayList<>();
-    private volatile boolean ending;
-
-    Writers() throws IOException {
-      for (int i = 0; i < WRITERS; i++) {
-        NbdClient client = open("p/busy");
+  private void pauses(String what, int writers, boolean sleeps)
+      throws IOException, InterruptedException {
+    String disk = "busy" + writers + sleeps;
+    post("/pools/p/disks", "{\"name\":\"%s\",\"size\":\"%d\"}".formatted(disk, SIZE));
+    List<Loop> loops = new ArrayList<>(List.of(new Loop(ServeBench::sleep, false)));
+    double[][] times = new double[2][SNAPSHOTS];
+    try {
+      for (int i = 0; i < writers; i++) {
+        NbdClient client = open("p/" + disk);
         SplittableRandom random = new SplittableRandom(i);
-        AtomicLong count = new AtomicLong();
-        ended[i] = count;
-        threads.add(Thread.ofPlatform().start(() -> write(client, random, count)));
+        ByteBuffer block = block(random);
+        loops.add(new Loop(() -> client.write(place(random), block.duplicate()), sleeps));
+      }
+      Thread.sleep(2000);
+      for (int i = 0; i < SNAPSHOTS; i++) {
+        Thread.sleep(50);
+        loops.forEach(Loop::longest);
+        post("/pools/p/disks/" + disk + "/snapshots", named("b" + i));
+        times[1][i] = loops.stream().skip(1).mapToDouble(Loop::longest).max().orElseThrow();
+        times[0][i] = loops.getFirst().longest();
+      }
+    } finally {
+      for (Loop each : loops) {
+        each.end();
       }
     }
+    row(what, times);
+  }
 
-    private void write(NbdClient client, SplittableRandom random, AtomicLong count) {
+  private static void sleep() {
+    LockSupport.parkNanos(200_000);
+  }
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  /// A thread that times one step again and again.
+  private static final class Loop {
+    private final AtomicLong longest = new AtomicLong();
+    private final AtomicLong ended = new AtomicLong();
+    private final Thread thread;
+    private volatile boolean ending;
+
+    Loop(Step step, boolean sleeps) {
+      thread = Thread.ofPlatform().start(() -> run(step, sleeps));
+    }
+
+    private void run(Step step, boolean sleeps) {
       try {
-        ByteBuffer block = block(random);
         while (!ending) {
           long start = System.nanoTime();
-          client.write(place(random), block.duplicate());
+          step.run();
           longest.accumulateAndGet(System.nanoTime() - start, Math::max);
-          count.incrementAndGet();
+          ended.incrementAndGet();
+          if (sleeps) {
+            sleep();
+          }
         }
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
     }
 
-    void forget() {
-      longest.set(0);
-    }
-
-    /// With the requests that are under way.
+    /// Milliseconds since the last call, with the step that is under way.
     double longest() {
-      for (AtomicLong each : ended) {
-        long now = each.get();
-        while (each.get() == now) {
-          Thread.onSpinWait();
+      for (long now = ended.get(); ended.get() == now; sleep()) {
+        if (!thread.isAlive()) {
+          throw new IllegalStateException("a client has failed");
         }
       }
-      return longest.get() / 1e6;
+      return longest.getAndSet(0) / 1e6;
     }
 
-    @Override
-    public void close() throws IOException {
+    void end() throws InterruptedException {
       ending = true;
-      try {
-        for (Thread thread : threads) {
-          thread.join();
-        }
-      } catch (InterruptedException e) {
-        throw new IOException(e);
-      }
+      thread.join();
     }
   }
 
