@@ -52,16 +52,14 @@ public final class Chain implements Closeable {
   private final ChainLayers layers;
   private final LayersBelow disk;
   private final LayersBelow beneath;
-  private final @Nullable LayerOpening opening;
 
   /// Set under the gate, so that no change begins after.
   private volatile boolean closed;
 
-  private Chain(ChainLayers layers, @Nullable LayerOpening opening) {
+  private Chain(ChainLayers layers) {
     this.layers = layers;
     this.disk = new LayersBelow(layers, false);
     this.beneath = new LayersBelow(layers, true);
-    this.opening = opening;
   }
 
   /// Opens an image with all its bases.
@@ -79,11 +77,10 @@ public final class Chain implements Closeable {
   ///   no format, is of another format, or the chain loops or is too deep
   /// @throws io.varve.image.ImageInUseException if another process holds a file of the chain
   public static Chain open(Path top, LayerFormat format, ChainOptions options) throws IOException {
-    ChainOpener.Opened opened = ChainOpener.open(top, format, options);
-    ChainLayers layers = opened.layers();
-    Chain chain = new Chain(layers, opened.opening());
+    ChainLayers layers = ChainOpener.open(top, format, options);
+    Chain chain = new Chain(layers);
     if (!chain.writable() && chain.mapped()) {
-      layers.mapActive(opened.opening().slot(chain.top(), null, top, top, layers.pool()));
+      layers.mapActive(layers.opening().slot(chain.top(), null, top, top));
     }
     return chain;
   }
@@ -94,25 +91,21 @@ public final class Chain implements Closeable {
   ///
   /// @param topFirst at least one layer, the active one first
   public static Chain of(List<Layer> topFirst) {
-    return of(topFirst, ChainOptions.readOnly(OpenGate.closed()));
-  }
-
-  static Chain of(List<Layer> topFirst, ChainOptions options) {
     if (topFirst.isEmpty()) {
       throw new IllegalArgumentException("a chain has at least one layer");
     }
-    OpenLayers pool = new OpenLayers(Integer.MAX_VALUE);
+    LayerOpening opening = new LayerOpening(ChainOptions.readOnly(OpenGate.closed()));
     List<LayerSlot> slots =
         topFirst.stream()
             .skip(1)
-            .map(layer -> LayerSlot.fixed(layer, layer.writable(), pool))
+            .map(layer -> LayerSlot.fixed(layer, layer.writable(), opening.pool()))
             .toList();
     Layer top = topFirst.getFirst();
     int unitBits = ChainLayers.unitBitsFor(topFirst.get(Math.min(1, slots.size())));
-    ChainLayers layers = ChainLayers.of(top, null, slots, unitBits, PageSource.NONE, pool, options);
-    Chain chain = new Chain(layers, null);
+    ChainLayers layers = ChainLayers.of(top, null, slots, unitBits, PageSource.NONE, opening);
+    Chain chain = new Chain(layers);
     if (!top.writable() && chain.mapped()) {
-      layers.mapActive(LayerSlot.fixed(top, false, pool));
+      layers.mapActive(LayerSlot.fixed(top, false, opening.pool()));
     }
     return chain;
   }
@@ -342,27 +335,22 @@ public final class Chain implements Closeable {
   /// Opens the overlay for an [#addOverlay(Path)] in steps, so that several disks can go on in new
   /// layers together, or none of them: what can be wrong with the file is found here.
   public NextLayer openNext(Path overlay) throws IOException {
-    LayerOpening files = opening;
     Path old = layers.now().topPath();
-    if (files == null || old == null) {
+    if (old == null) {
       throw new BackingChainException(
           top().name() + ": the chain was made of open layers: give it an open overlay");
     }
-    return new NextLayer(this, layers, files, old, overlay);
+    return new NextLayer(this, layers, old, overlay);
   }
 
   /// As [#addOverlay(Path)], for a chain of open layers. The old layer stays open as it is; nobody
   /// may change it any more.
   public void addOverlay(Layer overlay) throws IOException {
-    LayerSlot slot =
-        putOnTop(overlay, null, null, layer -> LayerSlot.fixed(layer, false, layers.pool()));
-    settle(slot.openLayer());
+    settle(putOnTop(overlay, null, null).openLayer());
   }
 
   /// Puts a layer on top. Changes wait for it, and it waits for nothing.
-  LayerSlot putOnTop(
-      Layer next, @Nullable Path base, @Nullable Path path, ChainLayers.Freezing freezing)
-      throws IOException {
+  LayerSlot putOnTop(Layer next, @Nullable Path base, @Nullable Path path) throws IOException {
     gate.writeLock().lock();
     try {
       requireOpen();
@@ -372,7 +360,7 @@ public final class Chain implements Closeable {
             "%s: it is to lie on %s, but the disk has gone on to %s"
                 .formatted(next.name(), base, active));
       }
-      return layers.putOnTop(next, path, freezing);
+      return layers.putOnTop(next, path);
     } finally {
       gate.writeLock().unlock();
     }
@@ -439,9 +427,7 @@ public final class Chain implements Closeable {
   private void leave(Leaving leaving) throws IOException {
     admitted(() -> {
       leaving.run();
-      if (opening != null) {
-        layers.shareCaches(opening);
-      }
+      layers.shareCaches();
       return true;
     });
   }
@@ -462,7 +448,7 @@ public final class Chain implements Closeable {
       return;
     }
     Path file = Objects.requireNonNull(now.topPath());
-    Layer anew = Objects.requireNonNull(opening).open(file, before.format(), null).layer();
+    Layer anew = layers.opening().open(file, before.format(), null).layer();
     try {
       layers.removeNewest(count, anew);
     } finally {

@@ -27,7 +27,7 @@ final class ChainLayers {
   private static final int MOST_UNIT_BITS = 21;
 
   private final PathMap map;
-  private final OpenLayers pool;
+  private final LayerOpening opening;
 
   /// Frozen layers that are not durable yet; one whose flush has failed stays, and no later flush
   /// of the disk can succeed.
@@ -35,10 +35,10 @@ final class ChainLayers {
 
   private volatile ChainState now;
 
-  private ChainLayers(ChainState first, PathMap map, OpenLayers pool) {
+  private ChainLayers(ChainState first, PathMap map, LayerOpening opening) {
     this.now = first;
     this.map = map;
-    this.pool = pool;
+    this.opening = opening;
   }
 
   /// @param unitBits of the map, see [#unitBitsFor]
@@ -48,10 +48,11 @@ final class ChainLayers {
       List<LayerSlot> newestFirst,
       int unitBits,
       PageSource pages,
-      OpenLayers pool,
-      ChainOptions options) {
+      LayerOpening opening) {
+    ChainOptions options = opening.options();
     PathMap map = new PathMap(unitBits, options.mapFrom(), options.mapBytes(), pages);
-    return new ChainLayers(new ChainState(top, topPath, FrozenPath.of(newestFirst), 0), map, pool);
+    return new ChainLayers(
+        new ChainState(top, topPath, FrozenPath.of(newestFirst), 0), map, opening);
   }
 
   /// Units of the map as `model` has clusters.
@@ -70,13 +71,13 @@ final class ChainLayers {
     return map;
   }
 
-  OpenLayers pool() {
-    return pool;
+  LayerOpening opening() {
+    return opening;
   }
 
   /// Bounds what each frozen layer keeps of its index: where the map is used they need little, and
   /// the more there are the less. After each change of the layers.
-  void shareCaches(LayerOpening opening) {
+  void shareCaches() {
     FrozenPath path = now.frozen();
     long share = map.serves(path) ? map.bound() / LAYERS_SHARE / path.length() : Long.MAX_VALUE;
     long bytes = opening.shareFrozenCaches(share);
@@ -89,7 +90,7 @@ final class ChainLayers {
   ChainLayers from(int place) {
     FrozenPath path = now.frozen();
     FrozenPath part = path.from(Math.min(place, path.length()));
-    return new ChainLayers(new ChainState(null, null, part, 0), map.alone(), pool);
+    return new ChainLayers(new ChainState(null, null, part, 0), map.alone(), opening);
   }
 
   /// Takes the active layer in, which is not written to: one look at the map then answers for it
@@ -105,22 +106,21 @@ final class ChainLayers {
     }
   }
 
-  interface Freezing {
-    LayerSlot slot(Layer layer) throws IOException;
-  }
-
   /// Puts a layer on top of the active one, which freezes. Returns the slot of that.
   ///
-  /// @param freezing makes that slot, unless there is one
-  synchronized LayerSlot putOnTop(Layer next, @Nullable Path path, Freezing freezing)
-      throws IOException {
+  /// @param path where it lies; null if it was handed in open, and the old layer then stays open
+  ///   too
+  synchronized LayerSlot putOnTop(Layer next, @Nullable Path path) throws IOException {
     FrozenPath frozen = now.frozen();
     if (now.whole()) {
       now = now.with(next, path, frozen.at(1));
       return frozen.slot(0);
     }
     Layer old = Objects.requireNonNull(now.top());
-    LayerSlot slot = freezing.slot(old);
+    LayerSlot slot =
+        path == null
+            ? LayerSlot.fixed(old, false, opening.pool())
+            : opening.slot(old, null, Objects.requireNonNull(now.topPath()), path);
     if (old instanceof WritableLayer written && written.writable()) {
       // First: a flush that finds the next layer on top finds this one here.
       settling.add(written);

@@ -20,11 +20,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Follows the names from file to file, each through the gate, and opens the layers; or takes the
-/// frozen ones from whom knows them, unopened. Loops are found by what a file is, not by its path.
+/// frozen ones from a side file, unopened. Loops are found by what a file is, not by its path.
 final class ChainOpener {
   private final ChainOptions options;
   private final LayerOpening opening;
-  private final OpenLayers pool;
   private final List<LayerSlot> frozen = new ArrayList<>();
   private PageSource pages = PageSource.NONE;
   private int unitBits;
@@ -32,19 +31,15 @@ final class ChainOpener {
   private ChainOpener(ChainOptions options) {
     this.options = options;
     this.opening = new LayerOpening(options);
-    this.pool = new OpenLayers(options.openLayers(), options.layerBudget());
   }
 
-  /// What makes a chain.
-  record Opened(ChainLayers layers, LayerOpening opening) {}
-
-  static Opened open(Path top, LayerFormat format, ChainOptions options) throws IOException {
+  static ChainLayers open(Path top, LayerFormat format, ChainOptions options) throws IOException {
     ChainOpener opener = new ChainOpener(options);
     opener.requireNoLoop(top, null);
     Layer layer = opener.opening.open(top, format, null).layer();
     try {
       opener.findFrozen(top, layer);
-      return new Opened(opener.layers(layer, top), opener.opening);
+      return opener.layers(layer, top);
     } catch (IOException | RuntimeException e) {
       try {
         close(layer, opener.frozen, opener.pages);
@@ -58,8 +53,8 @@ final class ChainOpener {
   private ChainLayers layers(Layer top, Path path) throws IOException {
     Layer model = unitBits != 0 || frozen.isEmpty() ? top : frozen.getFirst().layer();
     int bits = unitBits != 0 ? unitBits : ChainLayers.unitBitsFor(model);
-    ChainLayers layers = ChainLayers.of(top, path, frozen, bits, pages, pool, options);
-    layers.shareCaches(opening);
+    ChainLayers layers = ChainLayers.of(top, path, frozen, bits, pages, opening);
+    layers.shareCaches();
     return layers;
   }
 
@@ -78,23 +73,12 @@ final class ChainOpener {
         return;
       }
       requireNoLoop(path, namedBy);
-      above = openBase(above, path, format, namedBy);
+      frozen.add(opening.openFrozen(path, format, namedBy));
+      Layer layer = frozen.getLast().openLayer();
+      ForeignFormats.requireParent(above, layer);
+      above = layer;
       namedBy = path;
       base = above.backing().orElse(null);
-    }
-  }
-
-  private Layer openBase(Layer above, Path path, LayerFormat format, Path namedBy)
-      throws IOException {
-    LayerOpening.Opened opened = opening.open(path, format, namedBy);
-    Layer layer = opened.layer();
-    try {
-      ForeignFormats.requireParent(above, layer);
-      frozen.add(opening.slot(layer, opened.state(), path, namedBy, pool));
-      return layer;
-    } catch (IOException | RuntimeException e) {
-      layer.close();
-      throw e;
     }
   }
 
@@ -106,7 +90,7 @@ final class ChainOpener {
     requireDepth(top, rootFirst.size());
     for (int i = rootFirst.size() - 1; i >= 0; i--) {
       int slot = i;
-      frozen.add(LayerSlot.unopened(() -> known(top, rootFirst, slot), pool));
+      frozen.add(LayerSlot.unopened(() -> known(top, rootFirst, slot), opening.pool()));
     }
   }
 

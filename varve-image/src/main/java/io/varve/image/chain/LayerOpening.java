@@ -32,12 +32,13 @@ import org.jspecify.annotations.Nullable;
 /// **Threads.** Any: layers of the frozen part are opened by the first thread that needs them.
 final class LayerOpening {
   private final ChainOptions options;
+  private final OpenLayers pool;
   private final Map<FileKey, Owned> files = new ConcurrentHashMap<>();
 
   /// Files that were opened with a writer's lock, by the path of their layer.
   private final Map<Path, List<FileStorage>> written = new ConcurrentHashMap<>();
 
-  private volatile long frozenCacheBytes = Long.MAX_VALUE;
+  private volatile long frozenCacheBytes;
 
   /// A file of the chain.
   ///
@@ -49,6 +50,12 @@ final class LayerOpening {
 
   LayerOpening(ChainOptions options) {
     this.options = options;
+    this.frozenCacheBytes = options.layer(false).cacheBytes();
+    this.pool = new OpenLayers(options.openLayers(), options.layerBudget());
+  }
+
+  OpenLayers pool() {
+    return pool;
   }
 
   ChainOptions options() {
@@ -58,12 +65,8 @@ final class LayerOpening {
   /// Bounds the metadata of each frozen layer that is opened from now on: the map does not need it.
   /// Returns the bound, which the options may have lower.
   long shareFrozenCaches(long bytes) {
-    frozenCacheBytes = bytes;
-    return frozenCacheBound();
-  }
-
-  private long frozenCacheBound() {
-    return Math.min(options.layer(false).cacheBytes(), frozenCacheBytes);
+    frozenCacheBytes = Math.min(options.layer(false).cacheBytes(), bytes);
+    return frozenCacheBytes;
   }
 
   /// Notes a file as part of the chain; returns the path under which it is a part already, or null.
@@ -101,12 +104,23 @@ final class LayerOpening {
     }
   }
 
+  /// Opens a frozen layer beneath the one at `namedBy`.
+  LayerSlot openFrozen(Path path, LayerFormat format, Path namedBy) throws IOException {
+    Opened opened = open(path, format, namedBy);
+    try {
+      return slot(opened.layer(), opened.state(), path, namedBy);
+    } catch (IOException | RuntimeException e) {
+      opened.layer().close();
+      throw e;
+    }
+  }
+
   /// A slot for a layer that is open.
   ///
   /// @param state of its file when it was opened; null for the active one, which still takes
   ///   requests and so stays open
   /// @param namedBy the layer above it
-  LayerSlot slot(Layer layer, @Nullable FileState state, Path path, Path namedBy, OpenLayers pool)
+  LayerSlot slot(Layer layer, @Nullable FileState state, Path path, Path namedBy)
       throws IOException {
     Reopener reopener =
         new Reopener(this, path, layer.format(), namedBy, null, state).knowing(layer);
@@ -126,7 +140,7 @@ final class LayerOpening {
       for (FileStorage file : writers) {
         file.lower(options.baseLock());
       }
-      slot.boundCache(frozenCacheBound());
+      slot.boundCache(frozenCacheBytes);
       slot.unpin();
     } catch (IOException | RuntimeException _) {
       reopen(slot);
@@ -203,7 +217,7 @@ final class LayerOpening {
   private Qcow2Options qcow2Options(Path layer, boolean top) {
     Path given = top ? options.dataFile() : null;
     Qcow2Options own = options.layer(top);
-    return own.withCacheBytes(top ? own.cacheBytes() : frozenCacheBound())
+    return own.withCacheBytes(top ? own.cacheBytes() : frozenCacheBytes)
         .withDataFile((name, writable) -> openDataFile(layer, name, given, writable));
   }
 

@@ -101,7 +101,7 @@ final class LayerSlot implements Closeable {
     if (opener == null || above == null) {
       throw new IllegalArgumentException(name() + ": the layer cannot be opened again");
     }
-    return opener.renewed(above.namedBy(), pool);
+    return opener.renewed(above);
   }
 
   /// True if this is the layer in the file at `path`.

@@ -74,7 +74,7 @@ public final class LayersBelow implements Below {
           }
         } catch (ClosedChannelException | LayerChangedException e) {
           if (failures++ == 0) {
-            layers.pool().hold();
+            layers.opening().pool().hold();
           }
           if (e instanceof LayerChangedException) {
             layers.forget(now.frozen());
@@ -87,7 +87,7 @@ public final class LayersBelow implements Below {
       }
     } finally {
       if (failures > 0) {
-        layers.pool().release();
+        layers.opening().pool().release();
       }
     }
   }

@@ -13,30 +13,25 @@ import org.jspecify.annotations.Nullable;
 public final class NextLayer implements Closeable {
   private final Chain disk;
   private final ChainLayers layers;
-  private final LayerOpening files;
   private final Path old;
   private final Path path;
   private final Layer layer;
   private @Nullable LayerSlot frozen;
 
   /// @param old file of the active layer
-  NextLayer(Chain disk, ChainLayers layers, LayerOpening files, Path old, Path path)
-      throws IOException {
+  NextLayer(Chain disk, ChainLayers layers, Path old, Path path) throws IOException {
     this.disk = disk;
     this.layers = layers;
-    this.files = files;
     this.old = old;
     this.path = path;
-    this.layer = files.openOverlay(path, old);
+    this.layer = layers.opening().openOverlay(path, old);
   }
 
   /// Changes of the disk go into it from now on. Waits for no store.
   ///
   /// @throws IOException if the disk was closed, or has gone on to another layer
   public void putOnTop() throws IOException {
-    frozen =
-        disk.putOnTop(
-            layer, old, path, active -> files.slot(active, null, old, path, layers.pool()));
+    frozen = disk.putOnTop(layer, old, path);
   }
 
   /// Makes the old layer durable, and then a reader. After [#putOnTop()].
@@ -44,8 +39,8 @@ public final class NextLayer implements Closeable {
     LayerSlot slot = Objects.requireNonNull(frozen);
     Layer before = slot.openLayer();
     disk.settle(before);
-    files.makeReader(before, old, slot);
-    layers.shareCaches(files);
+    layers.opening().makeReader(before, old, slot);
+    layers.shareCaches();
   }
 
   /// Closes the overlay, unless it is on top.

@@ -16,10 +16,6 @@ final class OpenLayers {
   private final AtomicInteger holds = new AtomicInteger();
   private int hand;
 
-  OpenLayers(int most) {
-    this(most, LayerBudget.of(Integer.MAX_VALUE));
-  }
-
   /// @param budget shared with other chains
   OpenLayers(int most, LayerBudget budget) {
     this.most = most;
@@ -61,10 +57,5 @@ final class OpenLayers {
 
   void release() {
     holds.decrementAndGet();
-  }
-
-  /// How many layers are open now that may be closed.
-  synchronized int count() {
-    return open.size();
   }
 }

@@ -86,12 +86,6 @@ final class PageCache {
     cells.setRelease(cell, page);
   }
 
-  synchronized void clear() {
-    for (int i = 0; i < cells.length(); i++) {
-      set(i, null);
-    }
-  }
-
   synchronized long bytes() {
     return bytes;
   }

@@ -102,8 +102,4 @@ final class PathMap {
   long bound() {
     return cacheBytes;
   }
-
-  long bytes() {
-    return cache.bytes();
-  }
 }

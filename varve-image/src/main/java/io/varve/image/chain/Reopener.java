@@ -49,14 +49,9 @@ final class Reopener {
     this.expected = expected;
   }
 
-  Path namedBy() {
-    return namedBy;
-  }
-
   /// A slot for the same file, which now holds what a neighbour of it held.
-  LayerSlot renewed(Path nowNamedBy, OpenLayers pool) throws IOException {
-    LayerOpening.Opened opened = opening.open(path, format, nowNamedBy);
-    return opening.slot(opened.layer(), opened.state(), path, nowNamedBy, pool);
+  LayerSlot renewed(Reopener upper) throws IOException {
+    return opening.openFrozen(path, format, upper.namedBy);
   }
 
   /// Says that the header was changed by a merge: the file as it is now is the one that is meant.
