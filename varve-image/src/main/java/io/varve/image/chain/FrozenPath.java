@@ -31,7 +31,6 @@ final class FrozenPath {
   private final int epoch;
   private final int oldestUsable;
   private final int firstDepth;
-  private final LayerStack stack;
   private final boolean changing;
 
   /// @param number of the slot
@@ -51,7 +50,6 @@ final class FrozenPath {
     this.epoch = epoch;
     this.oldestUsable = oldestUsable;
     this.firstDepth = firstDepth;
-    this.stack = new LayerStack(this);
     this.changing = newestFirst.stream().anyMatch(place -> place.slot().changing());
   }
 
@@ -100,10 +98,6 @@ final class FrozenPath {
 
   LayerSlot slot(int place) {
     return newestFirst.get(place).slot();
-  }
-
-  LayerStack stack() {
-    return stack;
   }
 
   List<LayerSlot> slots() {

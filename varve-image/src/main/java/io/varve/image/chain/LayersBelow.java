@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// above. First the active layer is asked, if it is among them and is written to. For what lies
 /// beneath there is the map: one look at a page and one read of the file that holds the data,
 /// however many layers there are. Where the map is of no use (few layers, layers that may be
-/// changing) they are asked one by one.
+/// changing) they are asked one by one. The first that holds something answers, and behind the end
+/// of a layer everything is zero, whatever lies deeper.
 ///
 /// **Threads.** Any. Reads take no lock but to make a page. What was found in one state of the disk
 /// is looked for anew where another has taken its place.
@@ -109,73 +110,77 @@ public final class LayersBelow implements Below {
 
   @Override
   public void read(GuestOffset at, ByteBuffer dst) throws IOException {
-    int start = dst.position();
+    long origin = at.bytes() - dst.position();
     int limit = dst.limit();
-    while (dst.hasRemaining()) {
-      int done = dst.position();
-      long position = at.bytes() + done - start;
-      look(state -> {
-        dst.limit(limit).position(done);
-        return readSome(state, position, dst) == 0 ? null : dst;
-      });
+    try {
+      while (dst.position() < limit) {
+        int done = dst.position();
+        look(state -> {
+          readSome(state, origin, dst.limit(limit).position(done));
+          return dst.position() == done ? null : dst;
+        });
+      }
+    } finally {
+      dst.limit(limit);
     }
   }
 
-  /// Puts bytes into `dst` and returns how many; none if other layers make the disk by now.
-  private int readSome(ChainState state, long position, ByteBuffer dst) throws IOException {
+  /// Puts bytes into `dst`, and may lower its limit; none if other layers make the disk by now.
+  ///
+  /// @param origin guest offset that index 0 of `dst` stands for
+  private void readSome(ChainState state, long origin, ByteBuffer dst) throws IOException {
     Layer active = active(state);
     if (active == null) {
-      return readFrozen(state.frozen(), position, dst);
-    }
-    int start = dst.position();
-    int limit = dst.limit();
-    long size = active.size();
-    if (position >= size) {
-      return Zeros.fill(dst, limit - start);
-    }
-    dst.limit((int) Math.min(limit, start + size - position));
-    try {
-      long held = active.readHeld(GuestOffset.of(position), dst);
-      if (held < 0) {
-        dst.limit(start - (int) held);
-        int length;
-        do {
-          length = readFrozen(state.frozen(), position + dst.position() - start, dst);
-        } while (length > 0 && dst.hasRemaining());
+      readFrozen(state.frozen(), origin + dst.position(), dst);
+    } else if (!readIn(active, origin + dst.position(), dst)) {
+      int gapEnd = dst.limit();
+      while (dst.hasRemaining() && readFrozen(state.frozen(), origin + dst.position(), dst)) {
+        dst.limit(gapEnd);
       }
-      return dst.position() - start;
-    } finally {
-      dst.limit(limit);
     }
   }
 
-  private int readFrozen(FrozenPath path, long position, ByteBuffer dst) throws IOException {
-    if (!map.serves(path)) {
-      return path.stack().read(0, position, dst);
-    }
-    Stretch stretch = map.at(path, position, position + dst.remaining());
-    if (stretch == null) {
-      return 0;
-    }
-    int length = (int) (stretch.end() - position);
-    long entry = stretch.entry();
-    int kind = MapEntry.kind(entry);
-    if (kind == MapEntry.NONE || kind == MapEntry.ZERO || kind == MapEntry.ZERO_ALLOCATED) {
-      return Zeros.fill(dst, length);
-    }
-    int place = path.place(MapEntry.slot(entry));
-    int limit = dst.limit();
-    dst.limit(dst.position() + length);
-    try {
-      Storage file = kind == MapEntry.DATA ? path.slot(place).data() : null;
-      if (file == null) {
-        return path.stack().read(place, position, dst);
+  /// False if the map is of a later state, and nothing was read.
+  private boolean readFrozen(FrozenPath path, long position, ByteBuffer dst) throws IOException {
+    int place = 0;
+    if (map.serves(path)) {
+      Stretch stretch = map.at(path, position, position + dst.remaining());
+      if (stretch == null) {
+        return false;
       }
-      file.read(MapEntry.host(entry), dst);
-      return length;
-    } finally {
-      dst.limit(limit);
+      dst.limit(dst.position() + (int) (stretch.end() - position));
+      long entry = stretch.entry();
+      ExtentKind kind = kindOf(entry);
+      boolean zero = kind != null && kind != ExtentKind.DATA;
+      place = zero ? path.length() : path.place(MapEntry.slot(entry));
+      Storage file = kind == ExtentKind.DATA ? path.slot(place).data() : null;
+      if (file != null) {
+        file.read(MapEntry.host(entry), dst);
+        return true;
+      }
     }
+    for (; place < path.length(); place++) {
+      if (readIn(path.slot(place).layer(), position, dst)) {
+        return true;
+      }
+    }
+    Zeros.fill(dst);
+    return true;
+  }
+
+  /// True if this layer has put bytes into `dst`. Else `dst` ends where the gap in the layer does.
+  private static boolean readIn(Layer layer, long position, ByteBuffer dst) throws IOException {
+    long left = layer.size() - position;
+    if (left <= 0) {
+      Zeros.fill(dst);
+      return true;
+    }
+    dst.limit(dst.position() + (int) Math.min(dst.remaining(), left));
+    long held = layer.readHeld(GuestOffset.of(position), dst);
+    if (held < 0) {
+      dst.limit(dst.position() - (int) held);
+    }
+    return held > 0;
   }
 
   /// The layer that answers for the beginning of the range.
@@ -185,40 +190,53 @@ public final class LayersBelow implements Below {
       if (active == null) {
         return whereFrozen(state.frozen(), position, maxLength);
       }
-      long size = active.size();
-      if (position >= size) {
-        return new ChainExtent(position, maxLength, ExtentKind.ZERO, 0, active, -1);
-      }
-      LayerExtent own =
-          active.lookup(GuestOffset.of(position), Math.min(maxLength, size - position));
+      ChainExtent own = whereIn(active, 0, position, maxLength);
       return own.kind() == ExtentKind.NONE
           ? whereFrozen(state.frozen(), position, own.length())
-          : LayerStack.held(own, 0, active);
+          : own;
     });
   }
 
   private @Nullable ChainExtent whereFrozen(FrozenPath path, long position, long maxLength)
       throws IOException {
-    if (!map.serves(path)) {
-      return path.stack().where(0, position, maxLength);
+    int place = 0;
+    long length = maxLength;
+    if (map.serves(path)) {
+      Stretch stretch = map.at(path, position, position + maxLength);
+      if (stretch == null) {
+        return null;
+      }
+      length = stretch.end() - position;
+      long entry = stretch.entry();
+      ExtentKind kind = kindOf(entry);
+      place = kind == ExtentKind.NONE ? path.length() : path.place(MapEntry.slot(entry));
+      if (kind != null && kind != ExtentKind.NONE) {
+        long host = MapEntry.hasHost(entry) ? MapEntry.host(entry) : -1;
+        return new ChainExtent(
+            position, length, kind, path.firstDepth() + place, path.slot(place).layer(), host);
+      }
     }
-    Stretch stretch = map.at(path, position, position + maxLength);
-    if (stretch == null) {
-      return null;
+    for (; place < path.length(); place++) {
+      ChainExtent own =
+          whereIn(path.slot(place).layer(), path.firstDepth() + place, position, length);
+      if (own.kind() != ExtentKind.NONE) {
+        return own;
+      }
+      length = own.length();
     }
-    long entry = stretch.entry();
-    long length = stretch.end() - position;
-    ExtentKind kind = kindOf(entry);
-    if (kind == ExtentKind.NONE) {
-      return new ChainExtent(position, length, kind, path.firstDepth() + path.length(), null, -1);
+    return new ChainExtent(position, length, ExtentKind.NONE, path.firstDepth() + place, null, -1);
+  }
+
+  private static ChainExtent whereIn(Layer layer, int depth, long position, long length)
+      throws IOException {
+    long left = layer.size() - position;
+    if (left <= 0) {
+      return new ChainExtent(position, length, ExtentKind.ZERO, depth, layer, -1);
     }
-    int place = path.place(MapEntry.slot(entry));
-    if (kind == null) {
-      return path.stack().where(place, position, length);
-    }
-    long host = MapEntry.hasHost(entry) ? MapEntry.host(entry) : -1;
-    return new ChainExtent(
-        position, length, kind, path.firstDepth() + place, path.slot(place).layer(), host);
+    LayerExtent own = layer.lookup(GuestOffset.of(position), Math.min(length, left));
+    // Room kept in a file for a hole is of no use to a reader of the disk.
+    long host = own.kind() == ExtentKind.ZERO ? -1 : own.hostOffset();
+    return new ChainExtent(own.start(), own.length(), own.kind(), depth, layer, host);
   }
 
   /// Null where the layer must be asked.
@@ -298,15 +316,12 @@ public final class LayersBelow implements Below {
 
   private static boolean neverWritten(ChainExtent extent) throws IOException {
     Layer layer = extent.layer();
-    if (layer == null) {
-      return false;
-    }
-    Storage host = layer.mappedStorage();
-    if (host == null || extent.kind() != ExtentKind.DATA || extent.hostOffset() < 0) {
+    if (layer == null || extent.kind() != ExtentKind.DATA || extent.hostOffset() < 0) {
       return false;
     }
     try {
-      if (!layer.seemsPreallocated()) {
+      Storage host = layer.mappedStorage();
+      if (host == null || !layer.seemsPreallocated()) {
         return false;
       }
       Storage.DataRange data = host.nextData(extent.hostOffset());
