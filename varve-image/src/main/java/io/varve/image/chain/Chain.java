@@ -152,11 +152,7 @@ public final class Chain implements Closeable {
 
   /// The active layer.
   public Layer top() {
-    return top(layers.now());
-  }
-
-  private static Layer top(ChainState state) {
-    return Objects.requireNonNull(state.top());
+    return Objects.requireNonNull(layers.now().top());
   }
 
   /// What lies beneath the active layer.
@@ -191,33 +187,22 @@ public final class Chain implements Closeable {
   /// Writes all of `src`; the range must lie inside the disk.
   public void write(GuestOffset at, ByteBuffer src) throws IOException {
     requireInside(at, src.remaining());
-    change(active -> active.write(at, src, beneath));
+    admitted(() -> active().write(at, src, beneath));
   }
 
-  private interface Step<T> {
-    T run() throws IOException;
+  private interface Step {
+    void run() throws IOException;
   }
 
   /// No other layer gets on top meanwhile, and the chain is not closed.
-  private <T> T admitted(Step<T> step) throws IOException {
+  private void admitted(Step step) throws IOException {
     gate.readLock().lock();
     try {
       requireOpen();
-      return step.run();
+      step.run();
     } finally {
       gate.readLock().unlock();
     }
-  }
-
-  private interface Change {
-    void on(WritableLayer active) throws IOException;
-  }
-
-  private void change(Change change) throws IOException {
-    admitted(() -> {
-      change.on(active());
-      return true;
-    });
   }
 
   private interface RangeChange {
@@ -232,7 +217,7 @@ public final class Chain implements Closeable {
     do {
       long from = next;
       long to = Math.min(end, (from / AT_ONCE + 1) * AT_ONCE);
-      change(active -> change.on(active, GuestOffset.of(from), to - from));
+      admitted(() -> change.on(active(), GuestOffset.of(from), to - from));
       next = to;
     } while (next < end);
   }
@@ -243,10 +228,14 @@ public final class Chain implements Closeable {
   /// copied, no zeros. Returns the bytes copied; none if the active layer is not qcow2.
   public long keep(GuestOffset at, long length) throws IOException {
     requireInside(at, length);
-    return admitted(() ->
-        active() instanceof Qcow2Layer layer
-            ? CopyUp.copy(layer, beneath, at.bytes(), length)
-            : 0L);
+    gate.readLock().lock();
+    try {
+      return active() instanceof Qcow2Layer layer
+          ? CopyUp.copy(layer, beneath, at.bytes(), length)
+          : 0;
+    } finally {
+      gate.readLock().unlock();
+    }
   }
 
   /// Makes the range read as zero.
@@ -287,7 +276,7 @@ public final class Chain implements Closeable {
 
   /// As [#resize(long)], and sets something aside for the data to come in what the disk grows by.
   public void resize(long newSize, Preallocation ahead) throws IOException {
-    change(active -> active.resize(newSize, beneath, ahead));
+    admitted(() -> active().resize(newSize, beneath, ahead));
   }
 
   /// The layer that answers for the beginning of the range, and where it lies.
@@ -396,13 +385,7 @@ public final class Chain implements Closeable {
   /// @param gone those that this chain has let go already are passed over
   /// @throws IllegalArgumentException if they and `into` do not lie one on the other in this chain
   public synchronized void layersReplaced(Collection<Path> gone, Path into) throws IOException {
-    leave(() -> {
-      if (isAsked(into)) {
-        takeUp(layers.requireNewest(gone));
-      } else {
-        layers.merge(gone, into);
-      }
-    });
+    admitted(() -> letGo(layers.merge(gone, into)));
   }
 
   /// Says that the layer in this file stands alone: it holds all that showed through it, and its
@@ -411,59 +394,20 @@ public final class Chain implements Closeable {
   ///
   /// @throws IllegalArgumentException if it is no layer of this chain
   public synchronized void standsAlone(Path file) throws IOException {
-    leave(() -> {
-      if (isAsked(file)) {
-        takeUp(layers.now().frozen().length());
-      } else {
-        layers.endAt(file);
-      }
-    });
+    admitted(() -> letGo(layers.endAt(file)));
   }
 
-  private interface Leaving {
-    void run() throws IOException;
-  }
-
-  private void leave(Leaving leaving) throws IOException {
-    admitted(() -> {
-      leaving.run();
-      layers.shareCaches();
-      return true;
-    });
-  }
-
-  /// True for the active layer, where it is asked before those of the map.
-  private boolean isAsked(Path file) {
-    ChainState now = layers.now();
-    return !now.whole() && now.topPath() != null && LayerSlot.isSame(file, now.topPath());
-  }
-
-  /// Lets the newest frozen layers go, whose data the active one holds. Where that is not written
-  /// to, a merge has filled its file or has put another in its place: it is opened anew.
-  private void takeUp(int count) throws IOException {
-    ChainState now = layers.now();
-    Layer before = top(now);
-    if (before.writable()) {
-      layers.removeNewest(count, before);
-      return;
-    }
-    Path file = Objects.requireNonNull(now.topPath());
-    Layer anew = layers.opening().open(file, before.format(), null).layer();
-    try {
-      layers.removeNewest(count, anew);
-    } finally {
-      (top() == anew ? before : anew).close();
-    }
+  /// Outside the lock of the layers: closing waits for reads, which may need that lock.
+  private void letGo(List<? extends Closeable> gone) throws IOException {
+    ChainOpener.closeAll(gone);
+    layers.shareCaches();
   }
 
   /// Opens those of these files that are layers beneath the active one, and keeps them open: they
   /// may then lose their names or get others, as in the last step of a merge, and every read goes
   /// on. Ends with [#layerReplaced] or [#letClose].
   public void keepOpen(Collection<Path> files) throws IOException {
-    admitted(() -> {
-      layers.keepOpen(files);
-      return true;
-    });
+    admitted(() -> layers.keepOpen(files));
   }
 
   /// Ends [#keepOpen] where the files have stayed in their places.
@@ -508,7 +452,6 @@ public final class Chain implements Closeable {
     } finally {
       gate.writeLock().unlock();
     }
-    ChainState last = layers.now();
-    ChainOpener.close(top(last), last.frozen().slots(), layers.map().source());
+    ChainOpener.close(top(), layers.now().frozen().slots(), layers.map().source());
   }
 }

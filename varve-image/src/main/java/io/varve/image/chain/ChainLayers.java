@@ -4,8 +4,10 @@ package io.varve.image.chain;
 import io.varve.image.Layer;
 import io.varve.image.WritableLayer;
 import io.varve.image.chain.map.PageSource;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -133,17 +135,6 @@ final class ChainLayers {
     return settling;
   }
 
-  /// How many of the newest frozen layers lie in these files.
-  ///
-  /// @throws IllegalArgumentException if none does
-  int requireNewest(Collection<Path> files) {
-    int count = runLength(0, slot -> isOneOf(slot, files));
-    if (count == 0) {
-      throw noNeighbours(files);
-    }
-    return count;
-  }
-
   /// How many neighbours from a place on are of this kind.
   private int runLength(int place, Predicate<LayerSlot> kind) {
     FrozenPath path = now.frozen();
@@ -158,50 +149,58 @@ final class ChainLayers {
     return files.stream().anyMatch(slot::isAt);
   }
 
-  /// The newest frozen layers are gone: the active one holds what they held.
-  ///
-  /// @param count how many; only the caller takes layers out meanwhile
-  /// @param top the active one as it is open now
-  void removeNewest(int count, @Nullable Layer top) throws IOException {
-    List<LayerSlot> gone;
-    synchronized (this) {
-      gone = now.frozen().slots().subList(0, count);
-      now = now.takenUp(top, now.frozen().withoutNewest(count));
+  /// The newest frozen layers are gone: the active one holds what they held. Where that is not
+  /// written to, a merge has filled its file or has put another in its place: it is opened anew.
+  private List<Closeable> takeUp(int count) throws IOException {
+    Layer top = Objects.requireNonNull(now.top());
+    List<Closeable> gone = new ArrayList<>(now.frozen().slots().subList(0, count));
+    if (!top.writable()) {
+      gone.add(top);
+      top = opening.open(Objects.requireNonNull(now.topPath()), top.format(), null).layer();
     }
-    ChainOpener.closeAll(gone);
+    now = now.takenUp(top, now.frozen().spliced(0, count, null));
+    return gone;
+  }
+
+  /// True for the active layer, where it is asked before those of the map.
+  private boolean isAsked(Path file) {
+    Path top = now.topPath();
+    return !now.whole() && top != null && LayerSlot.isSame(file, top);
   }
 
   /// The layer in this file holds all that showed through it, and those beneath it are gone.
-  void endAt(Path file) throws IOException {
-    List<LayerSlot> gone;
-    synchronized (this) {
-      int place = runLength(0, slot -> !slot.isAt(file));
-      int count = now.frozen().length() - place;
-      if (count == 0) {
-        throw noNeighbours(List.of(file));
-      }
-      gone = becomeOne(place, count, file);
+  /// Returns what the caller is to close.
+  synchronized List<? extends Closeable> endAt(Path file) throws IOException {
+    if (isAsked(file)) {
+      return takeUp(now.frozen().length());
     }
-    ChainOpener.closeAll(gone);
+    int place = runLength(0, slot -> !slot.isAt(file));
+    return becomeOne(place, now.frozen().length() - place, file);
   }
 
   /// Layers that lie one on the other have become one. Nobody sees a state between: the merged file
   /// may hold nothing where the lowest of them showed zeros, and another of them holds data.
-  void merge(Collection<Path> gone, Path into) throws IOException {
-    List<LayerSlot> run;
-    synchronized (this) {
-      Predicate<LayerSlot> merged = slot -> slot.isAt(into) || isOneOf(slot, gone);
-      int place = runLength(0, merged.negate());
-      int count = runLength(place, merged);
-      if (count < 2) {
+  /// Returns what the caller is to close.
+  synchronized List<? extends Closeable> merge(Collection<Path> gone, Path into)
+      throws IOException {
+    if (isAsked(into)) {
+      int newest = runLength(0, slot -> isOneOf(slot, gone));
+      if (newest == 0) {
         throw noNeighbours(gone);
       }
-      run = becomeOne(place, count, into);
-      if (place > 0) {
-        now.frozen().slot(place - 1).headerChanged();
-      }
+      return takeUp(newest);
     }
-    ChainOpener.closeAll(run);
+    Predicate<LayerSlot> merged = slot -> slot.isAt(into) || isOneOf(slot, gone);
+    int place = runLength(0, merged.negate());
+    int count = runLength(place, merged);
+    if (count < 2) {
+      throw noNeighbours(gone);
+    }
+    List<LayerSlot> run = becomeOne(place, count, into);
+    if (place > 0) {
+      now.frozen().slot(place - 1).headerChanged();
+    }
+    return run;
   }
 
   /// Goes on in one slot, for the file of one of these neighbours, which is opened anew. Returns
@@ -214,7 +213,7 @@ final class ChainLayers {
             .findFirst()
             .orElseThrow(() -> noNeighbours(List.of(file)));
     LayerSlot slot = kept.renewed(run.getFirst());
-    FrozenPath path = now.frozen().merged(place, count, slot);
+    FrozenPath path = now.frozen().spliced(place, count, slot);
     now = now.whole() && place == 0 ? now.with(slot.pin(), file, path) : now.with(path);
     return run;
   }

@@ -124,20 +124,10 @@ final class FrozenPath {
     return spliced(0, 0, newest);
   }
 
-  /// Neighbours have become one, which holds what all of them held.
+  /// Without `count` neighbours, of which the newest lies at `place`.
   ///
-  /// @param place of the newest of them
-  /// @param merged reads the file that is left
-  FrozenPath merged(int place, int count, LayerSlot merged) {
-    return spliced(place, count, merged);
-  }
-
-  /// Without the newest layers: the active one holds all that they held.
-  FrozenPath withoutNewest(int count) {
-    return spliced(0, count, null);
-  }
-
-  private FrozenPath spliced(int place, int count, @Nullable LayerSlot added) {
+  /// @param added takes their place and holds what they held; null where the active layer does
+  FrozenPath spliced(int place, int count, @Nullable LayerSlot added) {
     List<Place> next = new ArrayList<>(newestFirst);
     next.subList(place, place + count).clear();
     int number = asks.length;
@@ -188,7 +178,8 @@ final class FrozenPath {
   MapPage make(long index, int unitBits, @Nullable MapPage known) throws IOException {
     int top = newestFirst.getFirst().number();
     int covered = known == null ? length() : covers[known.top()];
-    boolean merged = known != null && mergedSince(known);
+    boolean merged =
+        known != null && newestFirst.stream().anyMatch(place -> place.mergedAt() > known.epoch());
     if (known != null && covered == 0 && !merged && !mentionsGone(known)) {
       return known.at(epoch, top);
     }
@@ -228,15 +219,6 @@ final class FrozenPath {
     int kind = MapEntry.kind(entry);
     int slot = MapEntry.slot(entry);
     return kind != MapEntry.NONE && kind != MapEntry.MIXED && (slot >= asks.length || !alive(slot));
-  }
-
-  private boolean mergedSince(MapPage page) {
-    for (Place place : newestFirst) {
-      if (place.mergedAt() > page.epoch()) {
-        return true;
-      }
-    }
-    return false;
   }
 
   private boolean inherit(
