@@ -31,7 +31,6 @@ import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.qcow2.metadata.FlushOrder;
 import io.varve.image.qcow2.metadata.HeaderFields;
 import io.varve.image.qcow2.metadata.ImageDamage;
-import io.varve.image.qcow2.metadata.LazyCounts;
 import io.varve.image.qcow2.metadata.MetadataCache;
 import io.varve.image.qcow2.metadata.OverlapCheck;
 import io.varve.image.storage.Storage;
@@ -239,10 +238,10 @@ final class Qcow2Opener {
     ClusterAllocator allocator = protocol.allocator(counting);
     WriteRules rules = options.writeRules();
     DroppedClusters dropped = protocol.dropped(counting, allocator, rules.punched());
-    LazyCounts lazy = new LazyCounts(fields, options.countsMayLag(header));
-    order.attachLazyCounts(lazy);
+    boolean lazy = options.countsMayLag(header);
+    order.attachLazyCounts(() -> lazy && fields.now().dirty());
     FreshClusters fresh = new FreshClusters(counting, allocator, !rules.qemuLayout());
-    order.attachRelease(dropped);
+    order.attachRelease(dropped::seal);
     order.attachAhead(fresh::committed);
     order.attachData(data::flushDataFile);
     return new ImageParts(

@@ -21,7 +21,7 @@ class BrokenOffFlushTest {
           throw new OutOfMemoryError("for the test");
         });
     assertThatThrownBy(layer::flush).isInstanceOf(OutOfMemoryError.class);
-    parts.flushOrder().attachRelease(parts.dropped());
+    parts.flushOrder().attachRelease(parts.dropped()::seal);
 
     assertThatThrownBy(layer::flush).hasMessageContaining("an earlier flush failed");
     assertThatThrownBy(layer::close).hasMessageContaining("an earlier flush failed");

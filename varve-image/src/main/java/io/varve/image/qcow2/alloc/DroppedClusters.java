@@ -18,7 +18,7 @@ import java.util.Set;
 /// loss is durable, because until then a crash brings the reference back; then they are counted
 /// down, and what nobody refers to any more is punched out of the file where the store can. Guarded
 /// by the layer's exclusive lock.
-public class DroppedClusters implements FlushOrder.Release {
+public class DroppedClusters {
   private static final int PROMPT_RELEASES = 32;
   private static final long MOST_WAITING = 64 << 20;
 
@@ -125,7 +125,7 @@ public class DroppedClusters implements FlushOrder.Release {
     gone.ended(true);
   }
 
-  @Override
+  /// Takes out what waits by now, for an epoch.
   public FlushOrder.Outcome seal() {
     if (runs.isEmpty()) {
       return _ -> {};

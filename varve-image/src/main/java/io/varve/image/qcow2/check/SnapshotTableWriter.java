@@ -67,7 +67,7 @@ final class SnapshotTableWriter {
             storage, geometry, cache, order, fields, refcounts, none, none, overlaps, damage);
     this.allocator = protocol.allocator(parts);
     this.dropped = protocol.dropped(parts, allocator, EnumSet.allOf(Loss.class));
-    order.attachRelease(dropped);
+    order.attachRelease(dropped::seal);
   }
 
   void replace(SnapshotTable.Loaded table) throws IOException {

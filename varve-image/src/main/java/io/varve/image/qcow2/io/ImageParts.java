@@ -11,7 +11,6 @@ import io.varve.image.qcow2.metadata.ClusterSet;
 import io.varve.image.qcow2.metadata.FlushOrder;
 import io.varve.image.qcow2.metadata.HeaderFields;
 import io.varve.image.qcow2.metadata.ImageDamage;
-import io.varve.image.qcow2.metadata.LazyCounts;
 import io.varve.image.qcow2.metadata.MetadataCache;
 import io.varve.image.qcow2.metadata.OverlapCheck;
 import io.varve.image.storage.Storage;
@@ -22,6 +21,8 @@ import java.io.IOException;
 ///
 /// @param data where guest data lies
 /// @param metadata host clusters that hold the image's own structures
+/// @param lazy counts may reach the disk after their references, as in QEMU. The image is marked as
+///   dirty first, so that after a crash the next writer counts anew
 /// @param protocol the maker of those parts that arrange writes
 public record ImageParts(
     Storage storage,
@@ -37,7 +38,7 @@ public record ImageParts(
     DroppedClusters dropped,
     ClusterSet metadata,
     WriteRules rules,
-    LazyCounts lazy,
+    boolean lazy,
     OverlapCheck overlaps,
     ImageDamage damage,
     WriteProtocol protocol) {
@@ -54,7 +55,9 @@ public record ImageParts(
   /// @param before host offset of the guest cluster before, if that was written for the same
   ///   request: as QEMU does it, what is free behind it is taken first; else negative
   ClusterRun allocateData(long guestOffset, long most, long before) throws IOException {
-    lazy.begin();
+    if (lazy) {
+      header.markDirty();
+    }
     if (data.external()) {
       flushOrder.keepOrder();
       return new ClusterRun(geometry.hostCluster(guestOffset), most, false);
@@ -175,7 +178,7 @@ public record ImageParts(
   /// False where it matters which changes an epoch has: in QEMU's layout, clusters that it freed
   /// are the next to be taken.
   public boolean takesEpochsBeside() {
-    return !rules.qemuLayout() && !lazy.allowed() && !flushOrder.needsLock();
+    return !rules.qemuLayout() && !lazy && !flushOrder.needsLock();
   }
 
   private boolean waits(int times) {

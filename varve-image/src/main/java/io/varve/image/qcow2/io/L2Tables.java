@@ -48,7 +48,7 @@ public class L2Tables {
   /// @param cluster where it goes
   protected void make(int index, long old, long cluster) throws IOException {
     EntryTable l1 = map.l1();
-    if (parts.lazy().allowed()) {
+    if (parts.lazy()) {
       // As QEMU: no table is without its count, whatever lags behind.
       parts.flushOrder().commitCounts();
     }

@@ -4,11 +4,14 @@ package io.varve.image.qcow2.metadata;
 import io.varve.image.CorruptImageException;
 import io.varve.image.ImageException;
 import io.varve.image.storage.Storage;
+import java.io.Flushable;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// The order in which changes of a layer reach the disk. This is the one place that arranges it.
@@ -38,8 +41,8 @@ import org.jspecify.annotations.Nullable;
 /// promised, and is left out. After a crash such a cluster may read as zero. (spec: "Reference
 /// count handling"; ARCHITECTURE.md, "Flush order".)
 ///
-/// **No count at all.** Where counts may lag behind ([LazyCounts]), an epoch leaves them out: they
-/// are written by [#settle()], and the image is marked as dirty until then.
+/// **No count at all.** Where counts may lag behind (spec: "lazy refcounts"), an epoch leaves them
+/// out: they are written by [#settle()], and the image is marked as dirty until then.
 ///
 /// **Failure.** After a write that fails (a full disk) `commit` can be called again. Any of the
 /// epoch's references may be on disk then, so what follows keeps to the order for all of them. A
@@ -54,26 +57,19 @@ public class FlushOrder {
   private final Storage storage;
   private final MetadataCache cache;
   private final Set<Long> unreferencedTables = new HashSet<>();
-  private @Nullable EntryTable refcountTable;
-  private @Nullable EntryTable l1;
+  private EntryTable refcountTable = new EntryTable(0, new long[0]);
+  private EntryTable l1 = new EntryTable(0, new long[0]);
   private @Nullable ImageDamage damage;
   private @Nullable OverlapCheck overlaps;
-  private Release release = () -> _ -> {};
+  private Supplier<Outcome> release = () -> _ -> {};
   private Runnable countsDurable = () -> {};
-  private DataFlush dataFlush = () -> {};
-  private @Nullable LazyCounts lazy;
+  private Flushable dataFlush = () -> {};
+  private BooleanSupplier lag = () -> false;
   private boolean inOrder;
   private @Nullable Epoch underWay;
   private volatile @Nullable IOException broken;
   private volatile String brokenIn = "flush";
   private volatile boolean closed;
-
-  /// Has things that wait until the changes of an epoch are durable.
-  @FunctionalInterface
-  public interface Release {
-    /// Takes out what waits by now.
-    Outcome seal();
-  }
 
   /// Told once how an epoch ended. Where it is not durable, what was taken out waits on, for the
   /// next one.
@@ -83,12 +79,6 @@ public class FlushOrder {
     default void durable() {}
 
     void ended(boolean durable);
-  }
-
-  /// Makes guest data durable that lies in another file.
-  @FunctionalInterface
-  public interface DataFlush {
-    void flush() throws IOException;
   }
 
   public FlushOrder(Storage storage, MetadataCache cache) {
@@ -115,19 +105,20 @@ public class FlushOrder {
   }
 
   /// Sets whether counts may lag behind.
-  public void attachLazyCounts(LazyCounts lazyCounts) {
-    this.lazy = lazyCounts;
+  public void attachLazyCounts(BooleanSupplier lagging) {
+    this.lag = lagging;
   }
 
-  protected final @Nullable EntryTable l1() {
+  protected final EntryTable l1() {
     return l1;
   }
 
-  protected final @Nullable EntryTable refcountTable() {
+  protected final EntryTable refcountTable() {
     return refcountTable;
   }
 
-  public void attachRelease(Release release) {
+  /// Sets what takes out, at each seal, the things that wait until that epoch is durable.
+  public void attachRelease(Supplier<Outcome> release) {
     this.release = release;
   }
 
@@ -137,7 +128,7 @@ public class FlushOrder {
   }
 
   /// Sets what is flushed ahead of the image in the first barrier of an epoch.
-  public void attachData(DataFlush flush) {
+  public void attachData(Flushable flush) {
     this.dataFlush = flush;
   }
 
@@ -174,12 +165,9 @@ public class FlushOrder {
     writeNow(seal());
   }
 
-  /// Says that everything is durable that was changed so far.
+  /// Says that all counts are durable, where they were written without an epoch.
   protected final void committed() {
     countsDurable.run();
-    Outcome gone = release.seal();
-    gone.durable();
-    gone.ended(true);
   }
 
   /// Takes everything out that has changed. The caller writes it and then says so to [#end].
@@ -207,9 +195,9 @@ public class FlushOrder {
     Epoch.Writes writes =
         new Epoch.Writes(
             cache.seal(WriteStage.BEFORE_REFERENCES, !lag),
-            lag ? List.of() : sealed(refcountTable),
+            lag ? List.of() : refcountTable.seal(),
             cache.seal(WriteStage.REFERENCES, true),
-            sealed(l1));
+            l1.seal());
     boolean twoBarriers =
         inOrder
             || lag
@@ -220,11 +208,7 @@ public class FlushOrder {
     inOrder = false;
     // From now on any of them may be referred to, also if a write fails.
     unreferencedTables.clear();
-    return new Epoch(this, writes, twoBarriers, release.seal());
-  }
-
-  private static List<SealedWrite> sealed(@Nullable EntryTable table) {
-    return table == null ? List.of() : table.seal();
+    return new Epoch(this, writes, twoBarriers, release.get());
   }
 
   private void writeNow(Epoch epoch) throws IOException {
@@ -264,7 +248,7 @@ public class FlushOrder {
 
   /// True if refcounts stay behind in this epoch.
   protected final boolean countsLag() {
-    return lazy != null && lazy.lag();
+    return lag.getAsBoolean();
   }
 
   /// As [#commit], with every count, whatever may lag behind.
@@ -328,7 +312,7 @@ public class FlushOrder {
 
   private Epoch takeCounts() {
     List<SealedWrite> counts = cache.seal(WriteStage.BEFORE_REFERENCES, true);
-    Epoch.Writes writes = new Epoch.Writes(counts, sealed(refcountTable), List.of(), List.of());
+    Epoch.Writes writes = new Epoch.Writes(counts, refcountTable.seal(), List.of(), List.of());
     return new Epoch(this, writes, true, _ -> {});
   }
 
@@ -346,18 +330,14 @@ public class FlushOrder {
   }
 
   protected final void requireL1Undisputed() throws IOException {
-    if (overlaps != null && l1 != null) {
+    if (overlaps != null) {
       overlaps.requireL1Undisputed(l1);
     }
   }
 
   /// True if a commit would write something, and not only make written data durable, or would wait.
   public boolean hasChanges() {
-    return underWay != null
-        || cache.hasDirty(WriteStage.BEFORE_REFERENCES)
-        || cache.hasDirty(WriteStage.REFERENCES)
-        || (l1 != null && l1.dirty())
-        || (refcountTable != null && refcountTable.dirty());
+    return underWay != null || cache.dirtyBlocks() > 0 || l1.dirty() || refcountTable.dirty();
   }
 
   /// As [#barrier], for guest data in another file too.

@@ -48,7 +48,7 @@ public class HeaderFields {
   }
 
   /// Says that the refcounts may be wrong, if the header does not say so; durable on return.
-  void markDirty() throws IOException {
+  public void markDirty() throws IOException {
     if (!now.dirty()) {
       writeFeatures(now.incompatible() | FeatureBits.DIRTY, now.autoclear());
       storage.flush();

@@ -153,15 +153,13 @@ public final class OverlapCheck {
   }
 
   private boolean holds(Structure structure, long cluster) {
-    EntryTable l1 = tables.l1();
     EntryTable counts = tables.refcountTable();
     return switch (structure) {
       case HEADER -> cluster == 0;
-      case ACTIVE_L1 -> covers(l1, cluster);
-      case ACTIVE_L2 -> l1 != null && l1.leadsTo(cluster, geometry, L1Entry::offset);
+      case ACTIVE_L1 -> covers(tables.l1(), cluster);
+      case ACTIVE_L2 -> tables.l1().leadsTo(cluster, geometry, L1Entry::offset);
       case REFCOUNT_TABLE -> covers(counts, cluster);
-      case REFCOUNT_BLOCK ->
-          counts != null && counts.leadsTo(cluster, geometry, RefcountTableEntry::offset);
+      case REFCOUNT_BLOCK -> counts.leadsTo(cluster, geometry, RefcountTableEntry::offset);
       case SNAPSHOT_TABLE ->
           contains(header.now().snapshotsOffset(), snapshotTableBytes.getAsLong(), cluster);
       case INACTIVE_L1 ->
@@ -170,8 +168,8 @@ public final class OverlapCheck {
     };
   }
 
-  private boolean covers(@Nullable EntryTable table, long cluster) {
-    return table != null && contains(table.offset(), table.byteLength(), cluster);
+  private boolean covers(EntryTable table, long cluster) {
+    return contains(table.offset(), table.byteLength(), cluster);
   }
 
   private boolean contains(long offset, long bytes, long cluster) {

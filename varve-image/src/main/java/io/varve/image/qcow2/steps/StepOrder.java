@@ -130,13 +130,13 @@ final class StepOrder extends FlushOrder {
       writeCounts();
     }
     EntryTable counts = refcountTable();
-    if (counts != null && counts.dirty()) {
+    if (counts.dirty()) {
       barrier();
       storage.announce(StorageEvent.REFBLOCK_ALLOC_HOOKUP);
       counts.write(storage);
     }
     EntryTable l1 = l1();
-    if (l1 != null && l1.dirty()) {
+    if (l1.dirty()) {
       barrier();
       requireL1Undisputed();
       storage.announce(StorageEvent.L1_UPDATE);
@@ -148,7 +148,7 @@ final class StepOrder extends FlushOrder {
   @Override
   public void commitFlags() throws IOException {
     EntryTable l1 = l1();
-    if (l1 != null && l1.dirty()) {
+    if (l1.dirty()) {
       requireIntact();
       requireL1Undisputed();
       l1.write(storage);
@@ -166,7 +166,7 @@ final class StepOrder extends FlushOrder {
     requireIntact();
     flushCounts();
     EntryTable counts = refcountTable();
-    if (counts != null && counts.dirty()) {
+    if (counts.dirty()) {
       storage.announce(StorageEvent.REFBLOCK_ALLOC_HOOKUP);
       counts.write(storage);
       barrier();
