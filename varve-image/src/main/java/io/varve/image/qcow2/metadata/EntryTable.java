@@ -107,9 +107,6 @@ public final class EntryTable {
 
   /// Takes the changed sectors out, as writes to be made.
   List<SealedWrite> seal() {
-    if (dirtySectors.isEmpty()) {
-      return List.of();
-    }
     List<SealedWrite> writes = new ArrayList<>();
     for (int sector = dirtySectors.nextSetBit(0);
         sector >= 0;

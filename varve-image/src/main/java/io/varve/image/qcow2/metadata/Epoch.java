@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.metadata;
 
+import io.varve.image.storage.Storage;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
+import java.util.Queue;
+import java.util.concurrent.Semaphore;
 
 /// Changes of a layer that reach the disk together. [FlushOrder#seal()] takes them out of memory
 /// under the layer's exclusive lock; [#write()] needs no lock, so that nobody waits for its flushes
@@ -12,58 +15,51 @@ import java.util.concurrent.CountDownLatch;
 ///
 /// **Threads.** One thread writes it. Any thread may wait for that.
 public final class Epoch {
+  /// Counts, and tables that nothing on disk refers to. Each stage holds what is not written yet.
+  final Queue<SealedWrite> before = new ArrayDeque<>();
+
+  final Queue<SealedWrite> refcountTable = new ArrayDeque<>();
+
+  /// Entries of L2 tables that are live on disk.
+  final Queue<SealedWrite> tables = new ArrayDeque<>();
+
+  final Queue<SealedWrite> l1 = new ArrayDeque<>();
+  private final Storage storage;
   private final FlushOrder order;
-  private final Writes writes;
-  private final boolean twoBarriers;
+  private final boolean inOrder;
   private final FlushOrder.Outcome outcome;
-  private final CountDownLatch written = new CountDownLatch(1);
-  private int made;
+  private final Semaphore written = new Semaphore(0);
   private boolean durable;
 
-  /// What is written, in this order.
-  ///
-  /// @param before counts, and tables that nothing on disk refers to
-  /// @param tables entries of L2 tables that are live on disk
-  record Writes(
-      List<SealedWrite> before,
-      List<SealedWrite> refcountTable,
-      List<SealedWrite> tables,
-      List<SealedWrite> l1) {
-    boolean references() {
-      return !tables.isEmpty() || !l1.isEmpty();
-    }
-
-    private List<List<SealedWrite>> inOrder() {
-      return List.of(before, refcountTable, tables, l1);
-    }
-  }
-
-  /// @param twoBarriers what the references lead to must be durable before them
+  /// @param inOrder what the references lead to must be durable before them
   /// @param outcome told whether all of it is durable
-  Epoch(FlushOrder order, Writes writes, boolean twoBarriers, FlushOrder.Outcome outcome) {
+  Epoch(Storage storage, FlushOrder order, boolean inOrder, FlushOrder.Outcome outcome) {
+    this.storage = storage;
     this.order = order;
-    this.writes = writes;
-    this.twoBarriers = twoBarriers || !writes.references();
+    this.inOrder = inOrder;
     this.outcome = outcome;
   }
 
   /// Makes all of it durable, in the order that [FlushOrder] tells.
   public void write() throws IOException {
+    boolean references = !tables.isEmpty() || !l1.isEmpty();
+    boolean twoBarriers =
+        inOrder || !references || !before.isEmpty() || !refcountTable.isEmpty() || !l1.isEmpty();
     try {
       if (twoBarriers) {
-        order.requireUndisputed(writes.before());
-        write(writes.before());
+        order.requireUndisputed(before);
+        write(before);
         order.dataBarrier();
       }
-      if (!writes.refcountTable().isEmpty()) {
-        write(writes.refcountTable());
+      if (!refcountTable.isEmpty()) {
+        write(refcountTable);
         order.barrier();
       }
-      if (writes.references()) {
-        order.requireUndisputed(writes.tables());
-        write(writes.tables());
+      if (references) {
+        order.requireUndisputed(tables);
+        write(tables);
         order.requireL1Undisputed();
-        write(writes.l1());
+        write(l1);
         if (twoBarriers) {
           order.barrier();
         } else {
@@ -73,43 +69,28 @@ public final class Epoch {
       durable = true;
       outcome.durable();
     } finally {
-      written.countDown();
+      written.release();
     }
   }
 
-  private void write(List<SealedWrite> stage) throws IOException {
-    for (SealedWrite write : stage) {
-      order.write(write);
-      made++;
+  private void write(Queue<SealedWrite> stage) throws IOException {
+    while (!stage.isEmpty()) {
+      storage.write(stage.element().position(), stage.element().bytes());
+      stage.remove();
     }
   }
 
   /// Waits until [#write()] has ended, well or not.
   void await() {
-    boolean interrupted = false;
-    while (true) {
-      try {
-        written.await();
-        break;
-      } catch (InterruptedException _) {
-        interrupted = true;
-      }
-    }
-    if (interrupted) {
-      Thread.currentThread().interrupt();
-    }
+    written.acquireUninterruptibly();
+    written.release();
   }
 
   /// Under the layer's exclusive lock: lets go of what was durably given up, or takes back what was
   /// not written. Returns whether all is durable.
   boolean end() {
-    int left = made;
-    for (List<SealedWrite> stage : writes.inOrder()) {
-      for (SealedWrite write : stage) {
-        if (--left < 0) {
-          write.again().run();
-        }
-      }
+    for (Queue<SealedWrite> unwritten : List.of(before, refcountTable, tables, l1)) {
+      unwritten.forEach(write -> write.again().run());
     }
     outcome.ended(durable);
     return durable;

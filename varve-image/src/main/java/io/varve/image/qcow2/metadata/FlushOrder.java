@@ -8,7 +8,6 @@ import java.io.Flushable;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -178,37 +177,36 @@ public class FlushOrder {
   /// What was taken out when this breaks off, for want of memory, is in no epoch: no later flush
   /// may succeed.
   private Epoch seal(boolean references) throws IOException {
-    settleUnderWay();
+    if (underWay != null) {
+      underWay.await();
+      end(underWay);
+    }
     requireIntact();
     try {
-      Epoch epoch = references ? takeAll() : takeCounts();
-      underWay = epoch;
-      return epoch;
+      underWay = take(references);
+      return underWay;
     } catch (RuntimeException | Error e) {
       breakOff("flush", new IOException(e));
       throw e;
     }
   }
 
-  private Epoch takeAll() {
-    boolean lag = countsLag();
-    Epoch.Writes writes =
-        new Epoch.Writes(
-            cache.seal(WriteStage.BEFORE_REFERENCES, !lag),
-            lag ? List.of() : refcountTable.seal(),
-            cache.seal(WriteStage.REFERENCES, true),
-            l1.seal());
-    boolean twoBarriers =
-        inOrder
-            || lag
-            || !writes.before().isEmpty()
-            || !writes.refcountTable().isEmpty()
-            || !writes.l1().isEmpty()
-            || !unreferencedTables.isEmpty();
-    inOrder = false;
-    // From now on any of them may be referred to, also if a write fails.
-    unreferencedTables.clear();
-    return new Epoch(this, writes, twoBarriers, release.get());
+  private Epoch take(boolean references) {
+    boolean counts = !references || !countsLag();
+    boolean ordered = inOrder || !counts || !unreferencedTables.isEmpty();
+    Epoch epoch = new Epoch(storage, this, ordered, references ? release.get() : _ -> {});
+    epoch.before.addAll(cache.seal(WriteStage.BEFORE_REFERENCES, counts));
+    if (counts) {
+      epoch.refcountTable.addAll(refcountTable.seal());
+    }
+    if (references) {
+      epoch.tables.addAll(cache.seal(WriteStage.REFERENCES, true));
+      epoch.l1.addAll(l1.seal());
+      inOrder = false;
+      // From now on any of them may be referred to, also if a write fails.
+      unreferencedTables.clear();
+    }
+    return epoch;
   }
 
   private void writeNow(Epoch epoch) throws IOException {
@@ -230,14 +228,6 @@ public class FlushOrder {
       } else {
         inOrder = true;
       }
-    }
-  }
-
-  private void settleUnderWay() {
-    Epoch epoch = underWay;
-    if (epoch != null) {
-      epoch.await();
-      end(epoch);
     }
   }
 
@@ -310,18 +300,8 @@ public class FlushOrder {
     commitCounts();
   }
 
-  private Epoch takeCounts() {
-    List<SealedWrite> counts = cache.seal(WriteStage.BEFORE_REFERENCES, true);
-    Epoch.Writes writes = new Epoch.Writes(counts, refcountTable.seal(), List.of(), List.of());
-    return new Epoch(this, writes, true, _ -> {});
-  }
-
-  void write(SealedWrite write) throws IOException {
-    storage.write(write.position(), write.bytes());
-  }
-
   /// Asked before these changed pieces of L2 tables and refcount blocks are written.
-  void requireUndisputed(List<SealedWrite> writes) throws IOException {
+  void requireUndisputed(Iterable<SealedWrite> writes) throws IOException {
     if (overlaps != null && overlaps.anyDisputed()) {
       for (SealedWrite write : writes) {
         overlaps.requireUndisputed(write.position(), write.bytes().remaining());
