@@ -19,9 +19,13 @@ public final class MetadataBlock {
   private final long offset;
   private final byte[] bytes;
   private volatile boolean used = true;
-  private final boolean counts;
-  private boolean dirty;
-  private boolean sealed;
+  final boolean counts;
+
+  /// A change waits for an epoch. Only [MetadataCache] uses this flag and the next.
+  boolean dirty;
+
+  /// An epoch is bringing it to the disk.
+  boolean sealed;
 
   /// @param counts it belongs to a refcount block and not to an L2 table
   MetadataBlock(long offset, byte[] bytes, boolean counts) {
@@ -92,10 +96,6 @@ public final class MetadataBlock {
     return zeros(offset, bytes.length / Long.BYTES) == bytes.length / Long.BYTES;
   }
 
-  boolean counts() {
-    return counts;
-  }
-
   void touch() {
     if (!used) {
       used = true;
@@ -107,22 +107,5 @@ public final class MetadataBlock {
     boolean was = used;
     used = false;
     return was;
-  }
-
-  boolean dirty() {
-    return dirty;
-  }
-
-  void setDirty(boolean dirty) {
-    this.dirty = dirty;
-  }
-
-  /// True while an epoch brings it to the disk.
-  boolean sealed() {
-    return sealed;
-  }
-
-  void setSealed(boolean sealed) {
-    this.sealed = sealed;
   }
 }

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -79,10 +78,8 @@ public class MetadataCache {
 
   /// Changes the bound of what is kept, bytes.
   public final void bound(long maxBytes) {
-    maxBlocks = (int) Math.max(LEAST, Math.min(Integer.MAX_VALUE, maxBytes / blockSize));
-    if (blocks.size() > maxBlocks) {
-      evict();
-    }
+    maxBlocks = Math.clamp(maxBytes / blockSize, LEAST, Integer.MAX_VALUE);
+    evict();
   }
 
   public int blockSize() {
@@ -148,9 +145,7 @@ public class MetadataCache {
     for (int i = 1; i < count; i++) {
       keep(start + (long) i * blockSize, piece(bytes, i), counts);
     }
-    if (blocks.size() > maxBlocks) {
-      evict();
-    }
+    evict();
     return first;
   }
 
@@ -184,14 +179,12 @@ public class MetadataCache {
         long at = hostOffset + (long) i * blockSize;
         blocks.put(at, new MetadataBlock(at, piece(written, i), counts));
       }
-      if (blocks.size() > maxBlocks) {
-        evict();
-      }
+      evict();
     }
   }
 
   private void evict() {
-    if (!evicting.compareAndSet(false, true)) {
+    if (blocks.size() <= maxBlocks || !evicting.compareAndSet(false, true)) {
       return;
     }
     try {
@@ -200,7 +193,7 @@ public class MetadataCache {
         Iterator<MetadataBlock> clock = blocks.values().iterator();
         while (clock.hasNext() && surplus > 0) {
           MetadataBlock block = clock.next();
-          if (!block.dirty() && !block.sealed() && !block.takeUsed()) {
+          if (!block.dirty && !block.sealed && !block.takeUsed()) {
             clock.remove();
             surplus--;
           }
@@ -228,7 +221,7 @@ public class MetadataCache {
 
   /// Makes sure that the store has room for this block, which may be a hole as long as it is zero.
   public void reserve(MetadataBlock block) throws IOException {
-    if (!block.dirty() && block.isZero()) {
+    if (!block.dirty && block.isZero()) {
       storage.reserve(block.offset(), blockSize);
     }
   }
@@ -236,8 +229,8 @@ public class MetadataCache {
   /// Says that the bytes of `block` were changed. A block that waits for a stage keeps that stage.
   public void markDirty(MetadataBlock block, WriteStage stage) {
     forgetHoles();
-    if (!block.dirty()) {
-      block.setDirty(true);
+    if (!block.dirty) {
+      block.dirty = true;
       waiting(stage).put(block.offset(), block);
       blocks.put(block.offset(), block);
     }
@@ -249,25 +242,14 @@ public class MetadataCache {
     forgetHoles();
     long start = hostOffset & -(long) blockSize;
     long end = hostOffset + length;
+    early.subMap(start, end).clear();
+    late.subMap(start, end).clear();
     if ((end - start) / blockSize > blocks.size()) {
-      for (Long at : blocks.keySet()) {
-        if (at >= start && at < end) {
-          dropOne(at);
-        }
-      }
+      blocks.keySet().removeIf(at -> at >= start && at < end);
       return;
     }
     for (long at = start; at < end; at += blockSize) {
-      dropOne(at);
-    }
-  }
-
-  private void dropOne(long at) {
-    MetadataBlock block = blocks.remove(at);
-    if (block != null && block.dirty()) {
-      block.setDirty(false);
-      early.remove(at);
-      late.remove(at);
+      blocks.remove(at);
     }
   }
 
@@ -284,19 +266,15 @@ public class MetadataCache {
   ///
   /// @param counts the pieces of refcount blocks too
   protected final List<SealedWrite> seal(WriteStage stage, boolean counts) {
-    Map<Long, MetadataBlock> waiting = waiting(stage);
-    if (waiting.isEmpty()) {
-      return List.of();
-    }
     List<SealedWrite> writes = new ArrayList<>();
     List<MetadataBlock> run = new ArrayList<>();
-    for (Iterator<MetadataBlock> all = waiting.values().iterator(); all.hasNext(); ) {
+    for (Iterator<MetadataBlock> all = waiting(stage).values().iterator(); all.hasNext(); ) {
       MetadataBlock block = all.next();
-      if (block.counts() && !counts) {
+      if (block.counts && !counts) {
         continue;
       }
       all.remove();
-      block.setDirty(false);
+      block.dirty = false;
       if (!run.isEmpty() && !follows(run, block)) {
         writes.add(gathered(run));
         run = new ArrayList<>();
@@ -317,24 +295,24 @@ public class MetadataCache {
   private SealedWrite gathered(List<MetadataBlock> run) {
     ByteBuffer bytes = ByteBuffer.allocate(run.size() * blockSize);
     run.forEach(block -> bytes.put(block.bytes()));
-    run.forEach(block -> block.setSealed(true));
+    run.forEach(block -> block.sealed = true);
     sealed.addAll(run);
     MetadataBlock first = run.getFirst();
-    return new SealedWrite(first.offset(), bytes.flip(), first.counts(), () -> again(run));
+    return new SealedWrite(first.offset(), bytes.flip(), first.counts, () -> again(run));
   }
 
   /// A table that was new may be referred to by now.
   private void again(List<MetadataBlock> run) {
     for (MetadataBlock block : run) {
       if (blocks.get(block.offset()) == block) {
-        markDirty(block, block.counts() ? WriteStage.BEFORE_REFERENCES : WriteStage.REFERENCES);
+        markDirty(block, block.counts ? WriteStage.BEFORE_REFERENCES : WriteStage.REFERENCES);
       }
     }
   }
 
   /// Says that all sealed writes were made, or are about to be told to wait again.
   protected final void unseal() {
-    sealed.forEach(block -> block.setSealed(false));
+    sealed.forEach(block -> block.sealed = false);
     sealed.clear();
   }
 
