@@ -108,14 +108,14 @@ public class ClusterAllocator {
         throw e;
       }
     }
-    return allocate(Math.max(1, freeRun(refcounts.firstFree(0), most)));
+    return allocate(Math.max(1, refcounts.withCount(refcounts.firstFree(0), most, 0)));
   }
 
   /// Allocates this cluster and its neighbours as far as they are free, at most `most`; null if it
   /// is not free itself.
   public @Nullable ClusterRun allocateAt(long first, long most) throws IOException {
     while (true) {
-      long count = freeRun(first, most);
+      long count = refcounts.withCount(first, most, 0);
       if (count == 0) {
         return null;
       }
@@ -169,28 +169,14 @@ public class ClusterAllocator {
   /// next search begins behind them; a gap that is too small is passed over until something near it
   /// is freed.
   long find(long count) throws IOException {
-    long first = refcounts.firstFree(searchFrom);
-    for (long free = freeRun(first, count); free < count; free = freeRun(first, count)) {
+    long first = searchFrom;
+    long free = 0;
+    do {
       first = refcounts.firstFree(first + free);
-    }
+      free = refcounts.withCount(first, count, 0);
+    } while (free < count);
     searchFrom = first + count;
     return first;
-  }
-
-  /// Free clusters from `first` on, at most `most`; where no refcount block exists all are free.
-  private long freeRun(long first, long most) throws IOException {
-    long count = 0;
-    while (count < most) {
-      long here =
-          refcounts.covered(first + count)
-              ? refcounts.freeFrom(first + count, most - count)
-              : Math.min(most - count, refcounts.endOfBlock(first + count) - first - count);
-      if (here == 0) {
-        break;
-      }
-      count += here;
-    }
-    return count;
   }
 
   private ClusterRun take(long first, long count) throws IOException {
@@ -245,9 +231,7 @@ public class ClusterAllocator {
   }
 
   public void usedUpTo(long endCluster) {
-    if (blankFrom != Long.MAX_VALUE) {
-      blankFrom = Math.max(blankFrom, endCluster);
-    }
+    blankFrom = Math.max(blankFrom, endCluster);
   }
 
   /// Takes back clusters that nothing refers to, in memory or on disk: a write into them failed.

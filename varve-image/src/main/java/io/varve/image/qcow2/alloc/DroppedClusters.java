@@ -176,7 +176,7 @@ public class DroppedClusters {
   /// counted down.
   protected boolean areLast(long first, long clusters) {
     try {
-      return guarded(first, clusters) < 0 && refcounts.areSingle(first, clusters);
+      return guarded(first, clusters) < 0 && refcounts.withCount(first, clusters, 1) == clusters;
     } catch (IOException _) {
       // Told when they are counted down.
       return false;

@@ -321,13 +321,9 @@ public class RefcountBlocks {
 
   private boolean countsNothingBut(long block, int index) throws IOException {
     long end = (index + 1L) << geometry.refcountBlockBits();
-    for (long at = (long) index << geometry.refcountBlockBits(); at < end; ) {
-      long free = refcounts.freeFrom(at, end - at);
-      if (free == 0 && at != block) {
-        return false;
-      }
-      at += Math.max(1, free);
-    }
-    return true;
+    long at = (long) index << geometry.refcountBlockBits();
+    at += refcounts.withCount(at, end - at, 0);
+    return at == end
+        || (at == block && refcounts.withCount(at + 1, end - at - 1, 0) == end - at - 1);
   }
 }

@@ -113,9 +113,7 @@ public final class Refcounts {
 
   /// The count, as an unsigned number; 0 where it is not covered.
   public long get(long cluster) throws IOException {
-    return covered(cluster)
-        ? RefcountWidth.get(new Run(cluster, 1).block.bytes(), indexIn(cluster), order)
-        : 0;
+    return new Cursor().get(cluster);
   }
 
   public void set(long cluster, long count) throws IOException {
@@ -149,19 +147,14 @@ public final class Refcounts {
     return new Run(first, most).nextOther(first, 0) - first;
   }
 
-  /// True if each of these clusters has one reference.
-  boolean areSingle(long first, long count) throws IOException {
-    for (long at = first; at < first + count; ) {
-      if (!covered(at)) {
-        return false;
-      }
-      Run run = new Run(at, first + count - at);
-      if (run.nextOther(at, 1) < run.end) {
-        return false;
-      }
-      at = run.end;
+  /// How many clusters in a row from `first` on have this count, at most `most`; covered or not.
+  long withCount(long first, long most, long value) throws IOException {
+    Cursor counts = new Cursor();
+    long found = 0;
+    while (found < most && counts.get(first + found) == value) {
+      found += counts.alike(first + found, most - found);
     }
-    return true;
+    return found;
   }
 
   /// Counts one more reference to each of the clusters from `first` on: as many of `count` as one
@@ -298,30 +291,23 @@ public final class Refcounts {
   public long endOfUsed(long end) throws IOException {
     // Behind the table nothing is counted, however long the file may claim to be.
     long cluster = Math.min(end, (long) table.size() << geometry.refcountBlockBits());
-    while (cluster > 0) {
-      if (!covered(cluster - 1)) {
-        cluster = (cluster - 1) >>> geometry.refcountBlockBits() << geometry.refcountBlockBits();
-        continue;
-      }
-      if (get(cluster - 1) != 0) {
-        return cluster;
-      }
-      cluster--;
+    while (cluster > 0 && get(cluster - 1) == 0) {
+      cluster =
+          covered(cluster - 1)
+              ? cluster - 1
+              : endOfBlock(cluster - 1) - geometry.refcountBlockEntries();
     }
-    return 0;
+    return cluster;
   }
 
   /// Host offset of the refcount block with this table index, checked.
-  public long blockOffset(long tableIndex) throws CorruptImageException {
+  private long blockOffset(long tableIndex) throws CorruptImageException {
     long entry = table.get((int) tableIndex);
     long offset = RefcountTableEntry.offset(entry);
     if (!geometry.isClusterAligned(offset)) {
       throw damage.fatal(
-          "Refblock offset "
-              + ImageDamage.hex(offset)
-              + " unaligned (reftable index: "
-              + ImageDamage.hex(tableIndex)
-              + ")");
+          "Refblock offset %s unaligned (reftable index: %s)"
+              .formatted(ImageDamage.hex(offset), ImageDamage.hex(tableIndex)));
     }
     if (offset < 0) {
       throw ImageException.inWords(
