@@ -131,16 +131,7 @@ public final class Qcow2Layer implements WritableLayer {
   }
 
   ClusterMap mapOf(EntryTable l1) {
-    Header header = area.header();
-    return new ClusterMap(
-        storage.name(),
-        header.geometry(),
-        header.version(),
-        cache,
-        l1,
-        data.external(),
-        end,
-        damage);
+    return new ClusterMap(area.header(), cache, l1, end, damage);
   }
 
   @Override

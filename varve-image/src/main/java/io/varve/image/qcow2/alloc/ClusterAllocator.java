@@ -6,8 +6,6 @@ import io.varve.image.CorruptImageException;
 import io.varve.image.ImageException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.format.Geometry;
-import io.varve.image.qcow2.metadata.ImageDamage;
-import io.varve.image.qcow2.metadata.OverlapCheck;
 import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
@@ -23,20 +21,18 @@ import org.jspecify.annotations.Nullable;
 /// [io.varve.image.qcow2.metadata.FlushOrder]. Guarded by the layer's exclusive lock.
 public class ClusterAllocator {
   private final Storage storage;
+  private final CountParts parts;
   private final Geometry geometry;
   private final Refcounts refcounts;
-  private final OverlapCheck overlaps;
-  private final ImageDamage damage;
   private @Nullable RefcountBlocks blocks;
   private long searchFrom;
   private long blankFrom;
 
   public ClusterAllocator(CountParts parts) throws IOException {
     this.storage = parts.storage();
+    this.parts = parts;
     this.geometry = parts.geometry();
     this.refcounts = parts.refcounts();
-    this.overlaps = parts.overlaps();
-    this.damage = parts.damage();
     this.blankFrom =
         storage.capabilities().fixedSize() ? Long.MAX_VALUE : geometry.clustersFor(storage.size());
   }
@@ -48,11 +44,6 @@ public class ClusterAllocator {
 
   public RefcountBlocks blocks() {
     return Objects.requireNonNull(blocks, "attachBlocks comes first");
-  }
-
-  /// Makes sure that a refcount block covers `cluster`.
-  protected void cover(long cluster) throws IOException {
-    blocks().cover(cluster);
   }
 
   public ClusterRun allocate(long count) throws IOException {
@@ -95,7 +86,7 @@ public class ClusterAllocator {
 
   /// Covers a cluster that is to be allocated, together with those from `first` on.
   protected void coverOne(long first, long missing) throws IOException {
-    cover(missing);
+    blocks().cover(missing);
   }
 
   /// Allocates 1 to `most` neighbouring clusters: all of them, unless the store cannot grow and has
@@ -127,7 +118,7 @@ public class ClusterAllocator {
       // What is covered is counted meanwhile: the new block goes behind it, as in QEMU.
       refcounts.set(first, missing - first, 1);
       try {
-        cover(missing);
+        blocks().cover(missing);
       } finally {
         unallocate(first, missing - first);
       }
@@ -181,7 +172,7 @@ public class ClusterAllocator {
 
   private ClusterRun take(long first, long count) throws IOException {
     requireRoom(first, count);
-    overlaps.requireFree(first, count);
+    parts.overlaps().requireFree(first, count);
     reserveCounts(first, count);
     refcounts.set(first, count, 1);
     boolean blank = blank(first);
@@ -211,7 +202,7 @@ public class ClusterAllocator {
   /// Refuses cluster 0 for what may never lie there: its count must be wrong.
   void requireNotFirst(long cluster, @Nullable String what) throws CorruptImageException {
     if (cluster == 0 && what != null) {
-      throw damage.fatal("Preventing invalid allocation of " + what + " at offset 0");
+      throw parts.damage().fatal("Preventing invalid allocation of " + what + " at offset 0");
     }
   }
 
@@ -242,7 +233,7 @@ public class ClusterAllocator {
 
   /// Tells, as QEMU does, that clusters could not be freed: they leak.
   void tellNotFreed(IOException why) {
-    damage.tell("qcow2_free_clusters failed: " + reason(why));
+    parts.damage().tell("qcow2_free_clusters failed: " + reason(why));
   }
 
   /// What C's `strerror` says of the failure.

@@ -5,9 +5,7 @@ import io.varve.image.CorruptImageException;
 import io.varve.image.qcow2.format.Geometry;
 import io.varve.image.qcow2.metadata.ClusterSet;
 import io.varve.image.qcow2.metadata.FlushOrder;
-import io.varve.image.qcow2.metadata.MetadataCache;
 import io.varve.image.storage.NoSpaceException;
-import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -22,17 +20,13 @@ public class DroppedClusters {
   private static final int PROMPT_RELEASES = 32;
   private static final long MOST_WAITING = 64 << 20;
 
-  private final Storage storage;
+  private final CountParts parts;
   private final Geometry geometry;
   private final Refcounts refcounts;
   private final ClusterAllocator allocator;
-  private final MetadataCache cache;
-  private final ClusterSet metadata;
 
   /// Structures of the image that a damaged entry took for data.
   private final ClusterSet claimed = new ClusterSet();
-
-  private final ClusterSet disputed;
 
   private final Set<Loss> punched;
 
@@ -45,14 +39,11 @@ public class DroppedClusters {
 
   /// @param punched what gives freed clusters back to the store; all else only waits for reuse
   public DroppedClusters(CountParts parts, ClusterAllocator allocator, Set<Loss> punched) {
-    this.storage = parts.storage();
+    this.parts = parts;
     this.geometry = parts.geometry();
     this.refcounts = parts.refcounts();
     this.allocator = allocator;
-    this.cache = parts.cache();
-    this.metadata = parts.metadata();
-    this.disputed = parts.disputed();
-    this.punched = storage.capabilities().punch() ? punched : Set.of();
+    this.punched = parts.storage().capabilities().punch() ? punched : Set.of();
   }
 
   /// Neighbours.
@@ -101,7 +92,7 @@ public class DroppedClusters {
   /// structure of the image, a damaged entry led here: it is counted down, as QEMU does it, but it
   /// is neither punched nor ever handed out.
   public void dropData(long first, long clusters, Loss why) {
-    claimed.addCommon(metadata, first, clusters);
+    claimed.addCommon(parts.metadata(), first, clusters);
     drop(first, clusters, why);
   }
 
@@ -230,15 +221,13 @@ public class DroppedClusters {
 
   /// Makes sure that there is a count to lower.
   protected void cover(long cluster) throws IOException {
-    if (!refcounts.covered(cluster)) {
-      allocator.cover(cluster);
-    }
+    allocator.blocks().cover(cluster);
   }
 
   /// The first of these clusters that is neither punched nor handed out, or -1.
   private long guarded(long first, long clusters) {
     long taken = claimed.isEmpty() ? -1 : claimed.first(first, clusters);
-    long hit = disputed.isEmpty() ? -1 : disputed.first(first, clusters);
+    long hit = parts.disputed().isEmpty() ? -1 : parts.disputed().first(first, clusters);
     return taken < 0 || hit < 0 ? Math.max(taken, hit) : Math.min(taken, hit);
   }
 
@@ -251,7 +240,7 @@ public class DroppedClusters {
       long guarded = guarded(at, run.end() - at);
       long end = guarded < 0 ? run.end() : guarded;
       if (end > at) {
-        metadata.remove(at, end - at);
+        parts.metadata().remove(at, end - at);
         add(free, new Run(at, end, run.punch()));
       }
       at = end + 1;
@@ -263,7 +252,7 @@ public class DroppedClusters {
       watched = -1;
     }
     long length = run.length() << geometry.clusterBits();
-    cache.drop(geometry.hostOffset(run.first()), length);
+    parts.cache().drop(geometry.hostOffset(run.first()), length);
     freedBytes += length;
     punchedBytes += run.punch() ? punch(run) : 0;
   }
@@ -273,7 +262,7 @@ public class DroppedClusters {
   private long punch(Run run) {
     long length = run.length() << geometry.clusterBits();
     try {
-      return storage.punch(geometry.hostOffset(run.first()), length) ? length : 0;
+      return parts.storage().punch(geometry.hostOffset(run.first()), length) ? length : 0;
     } catch (IOException _) {
       return 0;
     }

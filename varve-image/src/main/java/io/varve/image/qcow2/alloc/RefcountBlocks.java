@@ -4,12 +4,8 @@ package io.varve.image.qcow2.alloc;
 import io.varve.image.qcow2.format.Geometry;
 import io.varve.image.qcow2.format.RefcountTableEntry;
 import io.varve.image.qcow2.format.RefcountWidth;
-import io.varve.image.qcow2.metadata.ClusterSet;
 import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.qcow2.metadata.FlushOrder;
-import io.varve.image.qcow2.metadata.HeaderFields;
-import io.varve.image.qcow2.metadata.MetadataCache;
-import io.varve.image.qcow2.metadata.OverlapCheck;
 import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
@@ -28,37 +24,29 @@ public class RefcountBlocks {
   private static final long MAX_TABLE_BYTES = 8L << 20;
 
   private final Storage storage;
+  private final CountParts parts;
   private final Geometry geometry;
   private final Refcounts refcounts;
   private final ClusterAllocator allocator;
-  private final MetadataCache cache;
-  private final FlushOrder flushOrder;
-  private final HeaderFields header;
-  private final ClusterSet metadata;
-  private final OverlapCheck overlaps;
 
   public RefcountBlocks(CountParts parts, ClusterAllocator allocator) {
     this.storage = parts.storage();
+    this.parts = parts;
     this.geometry = parts.geometry();
     this.refcounts = parts.refcounts();
     this.allocator = allocator;
-    this.cache = parts.cache();
-    this.flushOrder = parts.order();
-    this.header = parts.header();
-    this.metadata = parts.metadata();
-    this.overlaps = parts.overlaps();
   }
 
   /// Makes sure that a refcount block covers `cluster`, or one step towards that: it may take any
   /// free cluster for itself, so the caller searches again.
-  protected void cover(long cluster) throws IOException {
+  public void cover(long cluster) throws IOException {
     if (refcounts.covered(cluster)) {
       return;
     }
     long block = allocator.find(1);
     allocator.requireRoom(block, 1);
     allocator.requireNotFirst(block, "refcount block");
-    overlaps.requireFree(block, 1);
+    parts.overlaps().requireFree(block, 1);
     addBlock(cluster, block);
   }
 
@@ -83,12 +71,12 @@ public class RefcountBlocks {
       refcounts.table().set((int) index, 0);
       throw e;
     }
-    metadata.add(block);
+    parts.metadata().add(block);
   }
 
   private void makeBlank(long cluster) throws IOException {
     long position = geometry.hostOffset(cluster);
-    cache.drop(position, geometry.clusterSize());
+    parts.cache().drop(position, geometry.clusterSize());
     if (allocator.blank(cluster)) {
       // Whole, as QEMU writes it: a table that is a hole in part looks preallocated.
       storage.write(position, ByteBuffer.allocate(geometry.clusterSize()));
@@ -123,7 +111,7 @@ public class RefcountBlocks {
       throw e;
     }
     if (counted) {
-      metadata.add(block);
+      parts.metadata().add(block);
     }
   }
 
@@ -163,9 +151,9 @@ public class RefcountBlocks {
     }
     long end = tableFirst + tableClusters;
     allocator.requireRoom(first, end + behind - first);
-    overlaps.requireFree(first, end - first);
-    if (flushOrder.hasChanges()) {
-      flushOrder.commitCounts();
+    parts.overlaps().requireFree(first, end - first);
+    if (parts.order().hasChanges()) {
+      parts.order().commitCounts();
     }
     takeArea(first, end);
     return new Area(first, tableFirst, end, table, (int) blocks);
@@ -173,7 +161,7 @@ public class RefcountBlocks {
 
   /// Says that these clusters are about to be written, past the cache.
   protected void takeArea(long first, long end) {
-    cache.drop(geometry.hostOffset(first), geometry.hostOffset(end - first));
+    parts.cache().drop(geometry.hostOffset(first), geometry.hostOffset(end - first));
     allocator.usedUpTo(end);
   }
 
@@ -229,24 +217,24 @@ public class RefcountBlocks {
       }
     }
     if (counted) {
-      flushOrder.commitCounts();
+      parts.order().commitCounts();
     }
     EntryTable old = refcounts.table();
     EntryTable table = new EntryTable(geometry.hostOffset(area.tableFirst()), entries);
     storeTable(table.offset(), entries);
-    header.writeRefcountTable(table.offset(), (int) (area.end() - area.tableFirst()));
-    flushOrder.barrier();
+    parts.header().writeRefcountTable(table.offset(), (int) (area.end() - area.tableFirst()));
+    parts.order().barrier();
 
     refcounts.replaceTable(table);
-    flushOrder.attachRefcountTable(table);
-    metadata.add(area.first(), area.end() - area.first());
+    parts.order().attachRefcountTable(table);
+    parts.metadata().add(area.first(), area.end() - area.first());
     freeOldTable(old);
   }
 
   /// Makes the new table durable.
   protected void storeTable(long position, long[] entries) throws IOException {
     EntryTable.store(storage, position, entries);
-    flushOrder.barrier();
+    parts.order().barrier();
   }
 
   /// Writes the block outside of the area, and sees that it is counted.
@@ -258,7 +246,7 @@ public class RefcountBlocks {
         ByteBuffer.wrap(countingBlock(cluster >>> geometry.refcountBlockBits(), block, end)));
     if (!countsItself) {
       refcounts.set(block, 1);
-      flushOrder.commitCounts();
+      parts.order().commitCounts();
     }
   }
 
@@ -278,7 +266,7 @@ public class RefcountBlocks {
   protected void freeOldTable(EntryTable old) {
     long first = geometry.hostCluster(old.offset());
     long end = first + geometry.clustersFor(old.byteLength());
-    metadata.remove(first, end - first);
+    parts.metadata().remove(first, end - first);
     try {
       for (long at = first; at < end; ) {
         at += refcounts.decrement(at, end - at, (from, _) -> allocator.mayBeFree(from));
@@ -305,18 +293,18 @@ public class RefcountBlocks {
     }
     // Only then: a count that lies in another of them is still asked for above.
     empty.keySet().forEach(index -> table.set(index, 0));
-    flushOrder.commitCounts();
+    parts.order().commitCounts();
     for (long block : empty.values()) {
-      cache.drop(geometry.hostOffset(block), geometry.clusterSize());
+      parts.cache().drop(geometry.hostOffset(block), geometry.clusterSize());
       if (refcounts.covered(block)) {
         dropped.drop(block, 1, Loss.DELETED);
       } else {
-        metadata.remove(block);
+        parts.metadata().remove(block);
         allocator.mayBeFree(block);
       }
     }
-    flushOrder.commit();
-    flushOrder.commitCounts();
+    parts.order().commit();
+    parts.order().commitCounts();
   }
 
   private boolean countsNothingBut(long block, int index) throws IOException {

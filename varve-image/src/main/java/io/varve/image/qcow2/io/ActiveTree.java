@@ -26,7 +26,7 @@ public record ActiveTree(
         reader,
         tables,
         writer,
-        new ZeroWriter(parts, map, reader, tables, writer),
+        new ZeroWriter(writer),
         protocol.compressed(parts, map, reader, tables));
   }
 

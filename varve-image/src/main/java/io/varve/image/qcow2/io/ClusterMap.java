@@ -8,6 +8,7 @@ import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;
 import io.varve.image.qcow2.format.Geometry;
+import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.format.L1Entry;
 import io.varve.image.qcow2.format.L2Entry;
 import io.varve.image.qcow2.metadata.EntryTable;
@@ -23,7 +24,6 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterMap {
   private static final int MAX_SLICE = 64 << 10;
 
-  private final String name;
   private final ImageDamage damage;
   private final Geometry geometry;
   private final int version;
@@ -32,24 +32,15 @@ public final class ClusterMap {
   private final FileEnd end;
   private final boolean external;
 
-  /// @param external host offsets of data are those of an external data file
   /// @param end that no cluster may lie behind
   public ClusterMap(
-      String name,
-      Geometry geometry,
-      int version,
-      MetadataCache cache,
-      EntryTable l1,
-      boolean external,
-      FileEnd end,
-      ImageDamage damage) {
-    this.name = name;
+      Header header, MetadataCache cache, EntryTable l1, FileEnd end, ImageDamage damage) {
     this.damage = damage;
-    this.geometry = geometry;
-    this.version = version;
+    this.geometry = header.geometry();
+    this.version = header.version();
     this.cache = cache;
     this.l1 = l1;
-    this.external = external;
+    this.external = header.externalDataFile();
     this.end = end;
   }
 
@@ -139,7 +130,7 @@ public final class ClusterMap {
     if (!geometry.isClusterAligned(offset)) {
       throw damage.unalignedTable(offset, index);
     }
-    requireInFile(offset, "L1 entry", index);
+    end.requireCluster(offset, "L1 entry", index);
     return offset;
   }
 
@@ -151,7 +142,7 @@ public final class ClusterMap {
         geometry.extendedL2()
             ? ClusterState.extended(entry, block.word(position + Long.BYTES), external)
             : ClusterState.standard(entry, external);
-    requireInFile(hostNeeded(state), "L2 entry of guest offset", guestOffset);
+    end.requireCluster(hostNeeded(state), "L2 entry of guest offset", guestOffset);
     return state;
   }
 
@@ -200,16 +191,6 @@ public final class ClusterMap {
   private int sliceIndex(long guestOffset) {
     int perSlice = Math.min(geometry.clusterSize(), MAX_SLICE) / geometry.l2EntrySize();
     return geometry.l2Index(guestOffset) & (perSlice - 1);
-  }
-
-  /// A file that lost its tail would otherwise read as zeros there, for good after the next merge.
-  private void requireInFile(long host, String structure, long at) throws IOException {
-    if (host != 0 && end.isBefore(host)) {
-      throw new CorruptImageException(
-          "%s: %s %#x: its cluster at %#x lies behind the end of the file at %#x: the file was cut short;"
-                  .formatted(name, structure, at, host, end.known())
-              + " restore it from a copy");
-    }
   }
 
   /// The uniform stretch at `at`, at most `maxLength` bytes.

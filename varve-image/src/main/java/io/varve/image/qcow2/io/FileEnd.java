@@ -45,21 +45,27 @@ public final class FileEnd {
   /// Refuses a file that ends before a table does, which would read as an empty one.
   public void requireInFile(String table, long offset, long length) throws IOException {
     if (checked && offset + length > storage.size()) {
-      throw new CorruptImageException(
-          "%s: the %s at %#x lies behind the end of the file at %#x: the file was cut short;"
-                  .formatted(storage.name(), table, offset, storage.size())
-              + " restore it from a copy");
+      throw cutShort("the " + table, offset, storage.size());
     }
   }
 
-  /// True if the file ends at or before this host offset.
-  boolean isBefore(long host) throws IOException {
-    if (host < known()) {
-      return false;
+  /// A file that lost its tail would otherwise read as zeros there, for good after the next merge.
+  void requireCluster(long host, String structure, long at) throws IOException {
+    if (host == 0 || host < known()) {
+      return;
     }
     if (allocator == null) {
       seen = look();
     }
-    return host >= known();
+    if (host >= known()) {
+      throw cutShort("%s %#x: its cluster".formatted(structure, at), host, known());
+    }
+  }
+
+  private CorruptImageException cutShort(String what, long offset, long end) {
+    return new CorruptImageException(
+        "%s: %s at %#x lies behind the end of the file at %#x: the file was cut short;"
+                .formatted(storage.name(), what, offset, end)
+            + " restore it from a copy");
   }
 }

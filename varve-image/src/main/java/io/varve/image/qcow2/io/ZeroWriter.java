@@ -23,20 +23,13 @@ public final class ZeroWriter {
   private final Geometry geometry;
   private final ClusterMap map;
   private final L2Tables tables;
-  private final ClusterReader reader;
   private final ClusterWriter writer;
 
-  public ZeroWriter(
-      ImageParts parts,
-      ClusterMap map,
-      ClusterReader reader,
-      L2Tables tables,
-      ClusterWriter writer) {
-    this.parts = parts;
+  ZeroWriter(ClusterWriter writer) {
+    this.parts = writer.parts;
     this.geometry = parts.geometry();
-    this.map = map;
-    this.reader = reader;
-    this.tables = tables;
+    this.map = writer.map;
+    this.tables = writer.tables;
     this.writer = writer;
   }
 
@@ -150,7 +143,7 @@ public final class ZeroWriter {
       case NONE -> below.readsAsZero(GuestOffset.of(extent.start()), extent.length());
       case DATA, COMPRESSED -> {
         ByteBuffer held = ByteBuffer.allocate((int) extent.length());
-        reader.readHeld(map, extent.start(), held);
+        writer.reader.readHeld(map, extent.start(), held);
         yield Zeros.only(held.flip());
       }
     };

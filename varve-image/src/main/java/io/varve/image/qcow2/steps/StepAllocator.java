@@ -41,14 +41,14 @@ final class StepAllocator extends ClusterAllocator {
   @Override
   protected void coverOne(long first, long missing) throws IOException {
     if (missing == first) {
-      cover(missing);
+      blocks().cover(missing);
       return;
     }
     storage.announce(StorageEvent.REFBLOCK_LOAD);
     refcounts.set(first, missing - first, 1);
     try {
       storage.announce(StorageEvent.REFBLOCK_ALLOC);
-      cover(missing);
+      blocks().cover(missing);
     } finally {
       unallocate(first, missing - first);
     }
