@@ -138,10 +138,8 @@ public final class ClusterMap {
     long position = table + (long) geometry.l2Index(guestOffset) * geometry.l2EntrySize();
     MetadataBlock block = cache.get(position);
     long entry = block.word(position);
-    ClusterState state =
-        geometry.extendedL2()
-            ? ClusterState.extended(entry, block.word(position + Long.BYTES), external)
-            : ClusterState.standard(entry, external);
+    long bitmap = geometry.extendedL2() ? block.word(position + Long.BYTES) : 0;
+    ClusterState state = ClusterState.of(entry, bitmap, geometry.extendedL2(), external);
     end.requireCluster(hostNeeded(state), "L2 entry of guest offset", guestOffset);
     return state;
   }

@@ -23,32 +23,18 @@ public record ClusterState(
   public static final ClusterState NONE = new ClusterState(0, NO_HOST, false, false, 0, 0);
 
   /// @param external host offsets lie in an external data file, where 0 with COPIED is a cluster
-  static ClusterState standard(long entry, boolean external) {
+  static ClusterState of(long entry, long bitmap, boolean extended, boolean external) {
     if (L2Entry.compressed(entry)) {
-      return new ClusterState(entry, NO_HOST, false, true, 1, 0);
+      return new ClusterState(entry, NO_HOST, false, true, extended ? -1 : 1, 0);
     }
-    int zero = L2Entry.zero(entry) ? 1 : 0;
-    long host = hostOf(entry, external && zero == 0);
-    int allocated = host != NO_HOST && zero == 0 ? 1 : 0;
-    return new ClusterState(entry, host, L2Entry.copied(entry), false, allocated, zero);
-  }
-
-  static ClusterState extended(long entry, long bitmap, boolean external) {
-    if (L2Entry.compressed(entry)) {
-      return new ClusterState(entry, NO_HOST, false, true, -1, 0);
-    }
+    boolean copied = L2Entry.copied(entry);
+    boolean zeroFlag = !extended && L2Entry.zero(entry);
+    boolean hasHost = L2Entry.offset(entry) != 0 || (external && copied && !zeroFlag);
+    long host = hasHost ? L2Entry.offset(entry) : NO_HOST;
+    long bits =
+        extended ? bitmap : SubclusterBitmap.of(hasHost && !zeroFlag ? 1 : 0, zeroFlag ? 1 : 0);
     return new ClusterState(
-        entry,
-        hostOf(entry, external),
-        L2Entry.copied(entry),
-        false,
-        SubclusterBitmap.allocated(bitmap),
-        SubclusterBitmap.zero(bitmap));
-  }
-
-  private static long hostOf(long entry, boolean zeroIsOne) {
-    long offset = L2Entry.offset(entry);
-    return offset != 0 || (zeroIsOne && L2Entry.copied(entry)) ? offset : NO_HOST;
+        entry, host, copied, false, SubclusterBitmap.allocated(bits), SubclusterBitmap.zero(bits));
   }
 
   /// True if every subcluster reads as zero.

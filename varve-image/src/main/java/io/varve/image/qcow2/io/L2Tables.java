@@ -131,17 +131,15 @@ public class L2Tables {
     }
   }
 
-  /// Makes the cluster read as zero; its host cluster, if it has one, stays. The table must be
-  /// writable.
-  void setZeroKeeping(long guestOffset, ClusterState old) throws IOException {
+  /// Makes these subclusters read as zero, or the cluster that has none. Its host cluster stays.
+  /// Returns the state before.
+  ClusterState setZero(long guestOffset, int bits) throws IOException {
+    ensureWritable(guestOffset);
+    ClusterState old = map.state(guestOffset);
     parts.fresh().contentKept();
-    set(guestOffset, old.entry() | zeroFlag, SubclusterBitmap.of(0, -1));
-  }
-
-  /// Changes what the subclusters of a cluster hold, and not where. The table must be writable.
-  void setBitmap(long guestOffset, ClusterState old, int allocated, int zero) throws IOException {
-    parts.fresh().contentKept();
-    set(guestOffset, old.entry(), SubclusterBitmap.of(allocated, zero));
+    long bitmap = SubclusterBitmap.of(old.allocated() & ~bits, old.zero() | bits);
+    set(guestOffset, old.entry() | zeroFlag, bitmap);
+    return old;
   }
 
   /// Points the cluster at compressed bytes. The table must be writable.

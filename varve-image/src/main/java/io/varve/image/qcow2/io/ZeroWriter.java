@@ -158,24 +158,18 @@ public final class ZeroWriter {
       long unitEnd = Math.min(diskSize, unitStart + unit);
       if (from == unitStart && end >= unitEnd) {
         long wholeEnd = end >= diskSize ? end : end & -(long) unit;
-        zeroWholeUnits(from, wholeEnd, diskSize, mode, below);
+        if (geometry.inCluster(from) == 0
+            && (wholeEnd == clusterEnd(from) || wholeEnd == diskSize)) {
+          zeroCluster(from, wholeEnd, mode, below);
+        } else {
+          zeroSubclusters(from, wholeEnd, below);
+        }
         from = wholeEnd;
       } else {
         long to = Math.min(end, unitEnd);
         zeroPart(from, to, unitStart, unitEnd, mode, below);
         from = to;
       }
-    }
-  }
-
-  private void zeroWholeUnits(long from, long to, long diskSize, ZeroMode mode, Below below)
-      throws IOException {
-    boolean wholeCluster =
-        geometry.inCluster(from) == 0 && (to == clusterEnd(from) || to == diskSize);
-    if (wholeCluster) {
-      zeroCluster(from, to, mode, below);
-    } else {
-      zeroSubclusters(from, to, below);
     }
   }
 
@@ -233,9 +227,7 @@ public final class ZeroWriter {
     if (before.allZero(geometry)) {
       return;
     }
-    tables.ensureWritable(position);
-    ClusterState old = map.state(position);
-    tables.setZeroKeeping(position, old);
+    ClusterState old = tables.setZero(position, -1);
     if (discard && old.writableInPlace()) {
       parts.discardKept(old.host());
     }
@@ -245,12 +237,9 @@ public final class ZeroWriter {
   private void zeroSubclusters(long from, long to, Below below) throws IOException {
     if (map.state(from).compressed()) {
       writeZeros(from, to, below);
-      return;
+    } else {
+      tables.setZero(from, geometry.touched(from, to - from));
     }
-    tables.ensureWritable(from);
-    ClusterState old = map.state(from);
-    int bits = geometry.touched(from, to - from);
-    tables.setBitmap(from, old, old.allocated() & ~bits, old.zero() | bits);
   }
 
   private void writeZeros(long from, long to, Below below) throws IOException {
