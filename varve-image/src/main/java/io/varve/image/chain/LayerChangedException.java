@@ -9,7 +9,7 @@ import java.io.Serial;
 final class LayerChangedException extends IOException {
   @Serial private static final long serialVersionUID = 1;
 
-  LayerChangedException(String message) {
-    super(message);
+  LayerChangedException(String file) {
+    super(file + ": the file was changed by another program while the chain was open");
   }
 }

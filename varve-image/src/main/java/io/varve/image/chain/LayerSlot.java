@@ -29,7 +29,7 @@ final class LayerSlot implements Closeable {
   private volatile @Nullable Storage data;
   private volatile boolean used = true;
   private boolean pinned;
-  private boolean retired;
+  private volatile boolean retired;
 
   /// What is known of a layer without opening it.
   ///
@@ -167,7 +167,7 @@ final class LayerSlot implements Closeable {
   }
 
   /// A layer that was changed meanwhile stays open as well: a merge changes the file all the time,
-  /// and who opened it again and again would find it changed again and again.
+  /// and a reader that opened it again and again would find it changed again and again.
   private Layer openNow() throws IOException {
     Reopener.Reopened found;
     synchronized (this) {
@@ -184,11 +184,11 @@ final class LayerSlot implements Closeable {
       opened(found.layer());
     }
     pool.opened(this);
-    if (isRetired()) {
+    if (retired) {
       pool.closed(this);
     }
-    if (found.changed() != null) {
-      throw found.changed();
+    if (found.changed()) {
+      throw new LayerChangedException(name());
     }
     return found.layer();
   }
@@ -243,10 +243,6 @@ final class LayerSlot implements Closeable {
     data = null;
     layer.close();
     return true;
-  }
-
-  private synchronized boolean isRetired() {
-    return retired;
   }
 
   /// Closes the layer for good; waits for the reads in it.

@@ -70,8 +70,8 @@ final class Reopener {
     return this;
   }
 
-  /// @param changed for who asked for the layer: what the map says of it is out of date; else null
-  record Reopened(Layer layer, @Nullable LayerChangedException changed) {}
+  /// @param changed the map is out of date for this layer
+  record Reopened(Layer layer, boolean changed) {}
 
   /// Under the slot's lock.
   Reopened open() throws IOException {
@@ -101,8 +101,8 @@ final class Reopener {
         cause);
   }
 
-  private @Nullable LayerChangedException requireSame(Layer layer, FileState found)
-      throws IOException {
+  /// Refuses another layer. True if its bytes have changed.
+  private boolean requireSame(Layer layer, FileState found) throws IOException {
     FileState before = expected == null ? found : expected;
     UUID id = idOf(layer);
     boolean same = found.equals(before);
@@ -114,10 +114,7 @@ final class Reopener {
     }
     expected = found;
     layerId = id;
-    return same
-        ? null
-        : new LayerChangedException(
-            path + ": the file was changed by another program while the chain was open");
+    return !same;
   }
 
   /// Which layer the file says it is; null where it is not of Varve's making.

@@ -37,7 +37,7 @@ final class GuestChanges {
     int unit = parts.data().inPlaceUnit();
     // Of an encrypted sector nobody else may write the rest meanwhile.
     boolean whole = at.bytes() % unit == 0 && src.remaining() % unit == 0;
-    lock.inData(() -> writeInPlace(at.bytes(), src));
+    lock.inData(() -> writeInPlace(at.bytes(), src, whole));
     while (src.hasRemaining() && whole && parts.takesEpochsBeside()) {
       long position = end - src.remaining();
       lock.beside(() -> writeBeside(position, src, below));
@@ -51,7 +51,7 @@ final class GuestChanges {
   }
 
   /// Writes as much from the beginning of `src` on as changes no index.
-  private long writeInPlace(long at, ByteBuffer src) throws IOException {
+  private long writeInPlace(long at, ByteBuffer src, boolean whole) throws IOException {
     layer.requireInside(at, src.remaining());
     parts.flushOrder().requireIntact();
     bitmaps.record(at, src.remaining());
@@ -59,7 +59,8 @@ final class GuestChanges {
     try {
       int written;
       do {
-        written = src.hasRemaining() ? layer.tree().writer().writeInPlace(position, src) : 0;
+        written =
+            whole && src.hasRemaining() ? layer.tree().writer().writeInPlace(position, src) : 0;
         position += written;
       } while (written > 0);
       return position;

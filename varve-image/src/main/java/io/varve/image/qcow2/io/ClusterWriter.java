@@ -33,14 +33,8 @@ public class ClusterWriter {
   }
 
   /// Writes the beginning of `src` if that changes no index, and returns its length, else 0. Enough
-  /// under the layer's shared lock.
+  /// under the layer's shared lock, for whole units ([DataArea#inPlaceUnit()]).
   public int writeInPlace(long at, ByteBuffer src) throws IOException {
-    int unit = data.inPlaceUnit();
-    return at % unit != 0 || src.remaining() % unit != 0 ? 0 : overwrite(at, src);
-  }
-
-  /// As [#writeInPlace], for any alignment; under the exclusive lock.
-  private int overwrite(long at, ByteBuffer src) throws IOException {
     long host = -1;
     int length = 0;
     while (length < src.remaining()) {
@@ -131,7 +125,7 @@ public class ClusterWriter {
   private int writeSome(long position, ByteBuffer src, boolean goesOn, Below below)
       throws IOException {
     tables.ensureWritable(position);
-    int length = overwrite(position, src);
+    int length = writeInPlace(position, src);
     if (length == 0) {
       Room room = reserve(position, src.remaining(), goesOn);
       length = (int) room.length();

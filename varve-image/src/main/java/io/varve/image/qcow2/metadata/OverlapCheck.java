@@ -82,15 +82,10 @@ public final class OverlapCheck {
   public void requireUndisputed(long hostOffset, int length) throws IOException {
     long last = geometry.hostCluster(hostOffset + length - 1);
     for (long cluster = geometry.hostCluster(hostOffset); cluster <= last; cluster++) {
-      requireUndisputed(cluster);
-    }
-  }
-
-  private void requireUndisputed(long cluster) throws IOException {
-    if (disputed.contains(cluster)) {
-      requireOnly(
-          holds(Structure.REFCOUNT_BLOCK, cluster) ? Structure.REFCOUNT_BLOCK : Structure.ACTIVE_L2,
-          cluster);
+      if (disputed.contains(cluster)) {
+        boolean counts = holds(Structure.REFCOUNT_BLOCK, cluster);
+        requireOnly(counts ? Structure.REFCOUNT_BLOCK : Structure.ACTIVE_L2, cluster);
+      }
     }
   }
 
@@ -103,13 +98,22 @@ public final class OverlapCheck {
     }
   }
 
-  /// Refuses to write into a cluster that holds a structure.
+  /// Refuses to write into a cluster that holds a structure, unless the rules let that pass.
   ///
   /// @param own what is written, null for anything else
   private void requireOnly(@Nullable Structure own, long cluster) throws IOException {
-    String what = structureAt(cluster, own);
-    if (what != null) {
-      throw preventing(what);
+    boolean known = false;
+    for (Structure structure : Structure.values()) {
+      boolean guarded = structure != own && structure.guarded.test(rules);
+      if ((guarded || rules.bitmapDirectory()) && holds(structure, cluster)) {
+        if (guarded) {
+          throw preventing(structure.words);
+        }
+        known = true;
+      }
+    }
+    if (!known && rules.bitmapDirectory()) {
+      throw preventing("bitmap directory");
     }
   }
 
@@ -135,21 +139,6 @@ public final class OverlapCheck {
       this.words = words;
       this.guarded = guarded;
     }
-  }
-
-  /// QEMU's name of the structure in this cluster; null where the rules let the write pass.
-  private @Nullable String structureAt(long cluster, @Nullable Structure own) {
-    boolean known = false;
-    for (Structure structure : Structure.values()) {
-      boolean guarded = structure != own && structure.guarded.test(rules);
-      if ((guarded || rules.bitmapDirectory()) && holds(structure, cluster)) {
-        if (guarded) {
-          return structure.words;
-        }
-        known = true;
-      }
-    }
-    return known || !rules.bitmapDirectory() ? null : "bitmap directory";
   }
 
   private boolean holds(Structure structure, long cluster) {
