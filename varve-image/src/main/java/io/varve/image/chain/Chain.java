@@ -231,7 +231,7 @@ public final class Chain implements Closeable {
     gate.readLock().lock();
     try {
       return active() instanceof Qcow2Layer layer
-          ? CopyUp.copy(layer, beneath, at.bytes(), length)
+          ? new CopyUp(layer, beneath).copy(at.bytes(), length)
           : 0;
     } finally {
       gate.readLock().unlock();

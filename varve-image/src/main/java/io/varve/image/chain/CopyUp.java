@@ -15,27 +15,17 @@ import java.nio.ByteBuffer;
 ///
 /// The data is read without the layer's lock, and put only where the layer still holds nothing, so
 /// that a guest write waits for one write at most, and is never undone.
-final class CopyUp {
+record CopyUp(Qcow2Layer active, Below below) {
   private static final int PIECE = 1 << 20;
 
-  private final Qcow2Layer active;
-  private final Below below;
-  private final long unit;
-
-  private CopyUp(Qcow2Layer active, Below below) {
-    this.active = active;
-    this.below = below;
-    this.unit = active.subclusterSize();
-  }
-
-  static long copy(Qcow2Layer active, Below below, long from, long length) throws IOException {
-    CopyUp copy = new CopyUp(active, below);
-    long end = Math.min(active.size(), Math.ceilDiv(from + length, copy.unit) * copy.unit);
+  long copy(long from, long length) throws IOException {
+    long unit = active.subclusterSize();
+    long end = Math.min(active.size(), Math.ceilDiv(from + length, unit) * unit);
     long copied = 0;
-    for (long at = from / copy.unit * copy.unit; at < end; ) {
+    for (long at = from / unit * unit; at < end; ) {
       LayerExtent own = active.lookup(GuestOffset.of(at), end - at);
       if (own.kind() == ExtentKind.NONE) {
-        copied += copy.stretch(at, own.end());
+        copied += stretch(at, own.end(), unit);
       }
       at = own.end();
     }
@@ -43,10 +33,10 @@ final class CopyUp {
   }
 
   /// The layer holds nothing from `from` to `to`.
-  private long stretch(long from, long to) throws IOException {
+  private long stretch(long from, long to, long unit) throws IOException {
     long copied = 0;
     for (long at = from; at < to; ) {
-      long end = dataFrom(at, Math.min(to, at + Math.max(PIECE, unit)));
+      long end = dataFrom(at, Math.min(to, at + Math.max(PIECE, unit)), unit);
       if (end == at) {
         at = Math.min(to, at + unit);
         continue;
@@ -60,7 +50,7 @@ final class CopyUp {
   }
 
   /// The end of the units from `at` on that do not read as zero.
-  private long dataFrom(long at, long most) throws IOException {
+  private long dataFrom(long at, long most, long unit) throws IOException {
     long end = at;
     while (end < most && !below.readsAsZero(GuestOffset.of(end), Math.min(unit, most - end))) {
       end = Math.min(most, end + unit);

@@ -27,17 +27,13 @@ final class LayerBudget {
   private final int fairShare;
   private final AtomicInteger open = new AtomicInteger();
 
-  private LayerBudget(int most, int fairShare) {
+  LayerBudget(int most, int fairShare) {
     this.most = most;
     this.fairShare = fairShare;
   }
 
   static LayerBudget of(int most) {
-    return of(most, FAIR_SHARE);
-  }
-
-  static LayerBudget of(int most, int fairShare) {
-    return new LayerBudget(most, fairShare);
+    return new LayerBudget(most, FAIR_SHARE);
   }
 
   /// What all chains of this process share that have a bound of their own: half of the descriptors

@@ -23,7 +23,7 @@ class LayerBudgetTest {
 
   @Test
   void aChainGivesNothingBackBelowItsShare() {
-    LayerBudget budget = LayerBudget.of(2, 3);
+    LayerBudget budget = new LayerBudget(2, 3);
     for (int i = 0; i < 3; i++) {
       budget.opened();
     }

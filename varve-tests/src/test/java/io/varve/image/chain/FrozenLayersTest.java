@@ -119,7 +119,7 @@ class FrozenLayersTest {
 
   @Test
   void chainsThatShareABudgetTakeTurnsWithIt() throws IOException {
-    LayerBudget budget = LayerBudget.of(DEPTH + 3, 2);
+    LayerBudget budget = new LayerBudget(DEPTH + 3, 2);
     try (Chain idle = open(options().withOpenLayers(DEPTH, budget))) {
       assertReads(idle);
       assertThat(handles.names()).as("one chain has room for all").hasSize(DEPTH);

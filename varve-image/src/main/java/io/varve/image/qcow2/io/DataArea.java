@@ -20,28 +20,15 @@ import org.jspecify.annotations.Nullable;
 ///
 /// **Threads.** Any thread. A write to an encrypted area that is not aligned to 512 bytes reads the
 /// rest of the sector first: it needs the layer's exclusive lock ([#inPlaceUnit()]).
-public final class DataArea implements Closeable {
+///
+/// @param file null where the image was opened for its metadata only
+/// @param external host offsets are guest offsets in another file and are not counted
+/// @param raw the external data file alone is a raw image: zeros have to be written to it too
+public record DataArea(
+    @Nullable Storage file, @Nullable DataCipher cipher, boolean external, boolean raw, String name)
+    implements Closeable {
   private static final int SECTOR = 512;
   private static final int PIECE = 1 << 20;
-
-  private final @Nullable Storage storage;
-  private final @Nullable DataCipher cipher;
-  private final boolean external;
-  private final boolean raw;
-  private final String name;
-
-  private DataArea(
-      @Nullable Storage storage,
-      @Nullable DataCipher cipher,
-      boolean external,
-      boolean raw,
-      String name) {
-    this.storage = storage;
-    this.cipher = cipher;
-    this.external = external;
-    this.raw = raw;
-    this.name = name;
-  }
 
   /// Data in the image's own file.
   public static DataArea inImage(Storage image, @Nullable DataCipher cipher) {
@@ -62,23 +49,13 @@ public final class DataArea implements Closeable {
     return new DataArea(null, null, external, false, image);
   }
 
-  /// True if host offsets are guest offsets in another file and are not counted.
-  public boolean external() {
-    return external;
-  }
-
-  /// True if the external data file alone is a raw image: zeros have to be written to it too.
-  public boolean raw() {
-    return raw;
-  }
-
   public boolean encrypted() {
     return cipher != null;
   }
 
   /// The external data file, null where data lies in the image or was not opened.
   public @Nullable Storage dataFile() {
-    return external ? storage : null;
+    return external ? file : null;
   }
 
   /// What offset and length of a write must be multiples of to go beside other writes.
@@ -93,11 +70,11 @@ public final class DataArea implements Closeable {
   }
 
   private Storage storage() throws UnsupportedImageException {
-    if (storage == null) {
+    if (file == null) {
       throw new UnsupportedImageException(
           name + ": the image was opened for its metadata only; open it with its data");
     }
-    return storage;
+    return file;
   }
 
   public void read(long host, long guest, ByteBuffer dst) throws IOException {
@@ -185,12 +162,11 @@ public final class DataArea implements Closeable {
 
   /// Makes a range of an external data file zero.
   void zeroDataFile(long position, long length, ZeroMode mode) throws IOException {
-    Storage file = storage();
-    long held = Math.min(length, Math.max(0, file.size() - position));
+    long held = Math.min(length, Math.max(0, storage().size() - position));
     if (mode == ZeroMode.KEEP) {
-      file.zeroReserved(position, held);
+      storage().zeroReserved(position, held);
     } else {
-      file.zero(position, held);
+      storage().zero(position, held);
     }
   }
 
@@ -205,8 +181,8 @@ public final class DataArea implements Closeable {
   /// Makes what was written to an external data file durable; the image's own file is flushed by
   /// [io.varve.image.qcow2.metadata.FlushOrder].
   public void flushDataFile() throws IOException {
-    if (external && storage != null) {
-      storage.flush();
+    if (external && file != null) {
+      file.flush();
     }
   }
 
@@ -216,8 +192,8 @@ public final class DataArea implements Closeable {
     if (cipher != null) {
       cipher.close();
     }
-    if (external && storage != null) {
-      storage.close();
+    if (external && file != null) {
+      file.close();
     }
   }
 }
