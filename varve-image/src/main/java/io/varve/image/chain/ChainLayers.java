@@ -226,12 +226,13 @@ final class ChainLayers {
   /// See [Chain#keepOpen].
   void keepOpen(Collection<Path> files) throws IOException {
     for (LayerSlot slot : slotsOf(files)) {
+      slot.keep(true);
       try {
-        slot.pin();
-      } catch (LayerChangedException e) {
+        slot.layer();
+      } catch (LayerChangedException _) {
         // The merge has filled it. What the map says of it is right all the same, and is made anew
-        // after.
-        slot.pin();
+        // after. It is open now.
+
       }
     }
   }
@@ -239,7 +240,7 @@ final class ChainLayers {
   /// See [Chain#letClose].
   void letClose(Collection<Path> files) {
     List<LayerSlot> slots = slotsOf(files);
-    slots.forEach(LayerSlot::unpin);
+    slots.forEach(slot -> slot.keep(false));
     if (!slots.isEmpty()) {
       forget(now.frozen());
     }

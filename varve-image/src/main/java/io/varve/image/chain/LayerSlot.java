@@ -29,6 +29,7 @@ final class LayerSlot implements Closeable {
   private volatile @Nullable Storage data;
   private volatile boolean used = true;
   private boolean pinned;
+  private boolean kept;
   private volatile boolean retired;
 
   /// What is known of a layer without opening it.
@@ -202,15 +203,15 @@ final class LayerSlot implements Closeable {
 
   /// The layer, which from now on stays open as long as the slot is in use.
   Layer pin() throws IOException {
-    while (true) {
-      Layer layer = layer();
-      synchronized (this) {
-        pinned |= open == layer;
-        if (pinned) {
-          return layer;
-        }
-      }
+    synchronized (this) {
+      pinned = true;
     }
+    return layer();
+  }
+
+  /// Whether the layer stays open for the last step of a merge. The end of that leaves a pin alone.
+  synchronized void keep(boolean forMerge) {
+    kept = forMerge;
   }
 
   /// From now on the layer may be closed again.
@@ -236,7 +237,7 @@ final class LayerSlot implements Closeable {
   /// Closes the layer for now; waits for the reads in it. False if it is to stay open.
   synchronized boolean closeForNow() throws IOException {
     Layer layer = open;
-    if (layer == null || pinned || known().opener() == null) {
+    if (layer == null || pinned || kept || known().opener() == null) {
       return layer == null;
     }
     open = null;

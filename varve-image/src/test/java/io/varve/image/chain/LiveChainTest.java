@@ -10,6 +10,7 @@ import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
 import io.varve.image.GuestOffset;
 import io.varve.image.ImageInUseException;
+import io.varve.image.Layer;
 import io.varve.image.LayerFormat;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.qcow2.Qcow2Create;
@@ -353,6 +354,23 @@ class LiveChainTest {
             () -> disk.layerReplaced(file("base"), file("top")));
     for (ThrowingCallable call : calls) {
       assertThatThrownBy(call).isInstanceOf(ClosedChannelException.class);
+    }
+  }
+
+  @Test
+  void aLayerThatWasHandedOutStaysOpenAfterAMergeThatDidNotHappen() throws IOException {
+    for (int i = 0; i < 16; i++) {
+      fill("l" + i, i == 0 ? null : "l" + (i - 1), i, 1, i + 1);
+    }
+    try (Chain disk = Chain.open(file("l15"), LayerFormat.QCOW2, options().withOpenLayers(4))) {
+      Layer handedOut = disk.layer(15);
+      disk.keepOpen(List.of(file("l0")));
+      disk.letClose(List.of(file("l0")));
+      read(disk, 0, 16);
+
+      ByteBuffer bytes = ByteBuffer.allocate(CLUSTER);
+      handedOut.readHeld(GuestOffset.ZERO, bytes);
+      assertThat(bytes.array()).isEqualTo(pattern(CLUSTER, 1));
     }
   }
 }
