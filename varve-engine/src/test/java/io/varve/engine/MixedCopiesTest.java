@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -45,6 +47,7 @@ final class MixedCopiesTest {
 
   @TempDir Path root;
   private RandomGenerator random;
+  private final AtomicLong time = new AtomicLong(TestBed.START.toEpochMilli());
   private int number;
   private int homes;
 
@@ -119,7 +122,10 @@ final class MixedCopiesTest {
 
   private Varve home(MemoryCatalog catalog) throws IOException {
     Path home = Files.createDirectories(root.resolve("home" + homes++));
-    return Varve.open(EngineConfig.of(home, catalog));
+    return Varve.open(
+        EngineConfig.of(home, catalog)
+            .withIds(TestIds.next())
+            .withClock(() -> Instant.ofEpochMilli(time.incrementAndGet())));
   }
 
   private void workIn(Path pool, int steps) throws IOException {

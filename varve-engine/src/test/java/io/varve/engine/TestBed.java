@@ -21,8 +21,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.SplittableRandom;
-import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -35,9 +33,9 @@ public final class TestBed implements AutoCloseable {
   static final int MIB = 1024 * KIB;
   static final int BLOCK = 64 * KIB;
   public static final String POOL = "p";
-  private static final AtomicLong ENGINES = new AtomicLong();
+  static final Instant START = Instant.parse("2027-01-15T08:00:00Z");
 
-  private final AtomicLong time = new AtomicLong(1_800_000_000_000L);
+  private final AtomicLong time = new AtomicLong(START.toEpochMilli());
   final Path folder;
   final EngineConfig config;
   final Varve varve;
@@ -58,11 +56,9 @@ public final class TestBed implements AutoCloseable {
   }
 
   private EngineConfig config(Path home, Catalog catalog) {
-    // Another engine, other ids: as from two programs.
-    SplittableRandom random = new SplittableRandom(ENGINES.incrementAndGet());
     return EngineConfig.of(home, catalog)
         .withClock(() -> Instant.ofEpochMilli(time.addAndGet(1000)))
-        .withIds(() -> new UUID(random.nextLong(), random.nextLong()))
+        .withIds(TestIds.next())
         .withLockWait(Duration.ofMillis(1));
   }
 
