@@ -53,6 +53,9 @@ final class MixedCopiesTest {
 
   private final List<String> log = new ArrayList<>();
 
+  /// Layers whose states a verb was told to delete.
+  private final Set<UUID> deleted = new HashSet<>();
+
   /// Disks and snapshots by their names, or by the names of their files.
   private record States(Map<UUID, String> names, Map<UUID, Integer> contents) {}
 
@@ -69,6 +72,8 @@ final class MixedCopiesTest {
     copy(pool, copy);
     // The fewer, the harder it is to see that they went different ways.
     workIn(pool, random.nextInt(MOST_STEPS_APART));
+    // The books of the copy may bring its deletes with them.
+    deleted.clear();
     if (random.nextBoolean()) {
       flattenAll(copy);
     } else {
@@ -80,10 +85,9 @@ final class MixedCopiesTest {
     copy(pool, files);
     Files.delete(files.resolve("varve-books"));
     States before = statesIn(files);
-    Set<UUID> deleted = new HashSet<>();
     try (Varve varve = home(own)) {
       for (int i = 0; i < STEPS_MIXED; i++) {
-        takeAway(varve, deleted);
+        takeAway(varve);
       }
     }
     Files.delete(pool.resolve("varve-books"));
@@ -167,11 +171,13 @@ final class MixedCopiesTest {
         write(varve, disk);
         varve.snapshots().create(at(disk), name, SnapshotKindChoice.AUTO);
         write(varve, disk);
-      } else if (draw < 6) {
+      } else if (draw < 5) {
         varve.clones().fast(at(disk).at(pick(snapshots)), name);
         write(varve, name);
       } else if (draw < 7) {
-        varve.snapshots().delete(List.of(at(disk).at(pick(snapshots))), Duration.ZERO);
+        DiskAddress snapshot = at(disk).at(pick(snapshots));
+        deleted.add(id(varve.snapshots().show(snapshot).file()));
+        varve.snapshots().delete(List.of(snapshot), Duration.ZERO);
         varve.jobs().runAll(POOL);
       } else if (varve.disks().show(at(disk)).clonedFrom() != null) {
         if (draw < 9) {
@@ -191,26 +197,37 @@ final class MixedCopiesTest {
     varve.data().write(at(disk), at, new ByteArrayInputStream(data), BLOCK);
   }
 
-  /// Books of the copy, or one of its files, or both.
+  /// Books of the copy, or one of its files, or both. Or its books and each file that the pool
+  /// lacks.
   private void mix(Path copy, Path pool) throws IOException {
-    int draw = random.nextInt(3);
+    int draw = random.nextInt(5);
     if (draw != 1) {
       log.add("books of the copy");
       put(copy.resolve("varve-books"), pool.resolve("varve-books"));
+    } else {
+      deleted.clear();
     }
-    if (draw != 0) {
+    if (draw > 2) {
+      log.add("layers that only the copy has");
+      for (Path file : TestBed.files(copy.resolve("layers"))) {
+        Path place = pool.resolve("layers").resolve(file.getFileName());
+        if (!Files.exists(place)) {
+          put(file, place);
+        }
+      }
+    } else if (draw != 0) {
       Path file = pick(TestBed.files(copy.resolve("layers")));
       log.add("layer of the copy: " + file.getFileName());
       put(file, pool.resolve("layers").resolve(file.getFileName()));
     }
   }
 
-  private static void put(Path from, Path to) throws IOException {
+  static void put(Path from, Path to) throws IOException {
     Files.copy(from, to, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.COPY_ATTRIBUTES);
   }
 
   /// One more verb that deletes or merges, which may be refused.
-  private void takeAway(Varve varve, Set<UUID> deleted) {
+  private void takeAway(Varve varve) {
     try {
       List<DiskView> disks = varve.disks().list(POOL);
       if (disks.isEmpty()) {
@@ -280,7 +297,7 @@ final class MixedCopiesTest {
     return from.get(random.nextInt(from.size()));
   }
 
-  private static void copy(Path from, Path to) throws IOException {
+  static void copy(Path from, Path to) throws IOException {
     try (Stream<Path> all = Files.walk(from)) {
       for (Path each : all.toList()) {
         Files.copy(each, to.resolve(from.relativize(each)), StandardCopyOption.COPY_ATTRIBUTES);

@@ -44,7 +44,7 @@ final class CatalogDoctor {
   /// forget them, which is for a person to decide: then they are reported, and none is returned.
   List<Ailments.Finding> behind(LayerDoctor files) throws IOException {
     boolean missing = missing();
-    UnknownReaders unknown = UnknownReaders.of(context, site);
+    UnknownReaders unknown = UnknownReaders.of(context, site).compared();
     context.write(tx -> compare(tx, files.found(), unknown));
     if (differences.isEmpty()) {
       return List.of();

@@ -4,19 +4,27 @@ package io.varve.engine.internal.pool;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.BackingReference;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.format.HeaderArea;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -25,13 +33,17 @@ import java.util.regex.Pattern;
 /// base. Another user's catalog made them, or another program, or this catalog was restored from an
 /// older copy. What they read must not be deleted, merged or punched.
 ///
-/// A file with a row is taken for what the row tells, so that a pool of thousands of layers costs
-/// one look at its folder. Each is asked for its base where files of rows are missing; a clone that
-/// was flattened always is.
+/// A file with a row may stand on another layer than its row has, even on one of another family.
+/// The books may be those of a copy of the pool, and only the headers show that. So the first
+/// question about a frozen layer reads the header of every file.
+///
+/// **Threads.** One.
 public final class UnknownReaders {
   /// As in a path, a `file:` name and a `json:` one.
   private static final Pattern LAYER =
       Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}" + Pattern.quote(PoolSite.SUFFIX));
+
+  private static final int USUAL_HEADER = 4096;
 
   private final PoolSite site;
 
@@ -44,6 +56,11 @@ public final class UnknownReaders {
   /// Files with a row that tells another base.
   private final Set<Path> others = new HashSet<>();
 
+  /// The rows that have a file, by their ids.
+  private final Map<UUID, LayerRow> known = new LinkedHashMap<>();
+
+  private boolean compared;
+
   private UnknownReaders(PoolSite site, Map<String, Path> readers) {
     this.site = site;
     this.readers = readers;
@@ -53,26 +70,18 @@ public final class UnknownReaders {
   public static UnknownReaders of(Context context, PoolSite site) throws IOException {
     UnknownReaders found = new UnknownReaders(site, new HashMap<>());
     if (site.virtual() && Files.isDirectory(site.folder())) {
-      Map<String, LayerRow> missing = new HashMap<>();
+      Map<String, LayerRow> rows = new HashMap<>();
       context
           .read(tx -> tx.layersOfPool(site.row().id()))
-          .forEach(row -> missing.put(row.file(), row));
-      Map<Path, LayerRow> known = new HashMap<>();
+          .forEach(row -> rows.put(row.file(), row));
       for (Path file : LayerFiles.list(site.folder())) {
-        LayerRow row = missing.remove(file.getFileName().toString());
+        LayerRow row = rows.get(file.getFileName().toString());
         if (row == null) {
           found.note(file);
         } else {
-          known.put(file, row);
+          found.known.put(row.id(), row);
         }
       }
-      // The books may be those of a copy of the pool, which went on in another way.
-      boolean all = !missing.isEmpty();
-      known.forEach((file, row) -> {
-        if (all || wasFlattened(row)) {
-          found.noteOther(file, row);
-        }
-      });
     }
     return found;
   }
@@ -128,17 +137,19 @@ public final class UnknownReaders {
     }
   }
 
-  /// True if the layer may have stood on another one when its file was as old as a backup, or as
-  /// the pool of which the books are a copy. No other verb takes a base away from a file and leaves
-  /// all files there. Its family has its name then; that of a rescan has it too.
-  private static boolean wasFlattened(LayerRow row) {
-    return row.parent() == null && row.family().equals(row.id());
+  /// Compares all headers with their rows now, so that no later question reads a file.
+  public UnknownReaders compared() {
+    if (!compared) {
+      compared = true;
+      known.values().forEach(row -> noteOther(site.file(row), row));
+    }
+    return this;
   }
 
   /// Notes a file that stands on another layer than its row tells.
   private void noteOther(Path file, LayerRow row) {
     try {
-      UUID parent = LayerFiles.identity(file).map(VarveIdentity::parentId).orElse(null);
+      UUID parent = identity(file).map(VarveIdentity::parentId).orElse(null);
       if (parent != null && !parent.equals(row.parent())) {
         readers.putIfAbsent(PoolSite.fileName(parent), file);
         others.add(file);
@@ -146,6 +157,16 @@ public final class UnknownReaders {
     } catch (IOException _) {
       // It is damaged: then nothing is read through it.
     }
+  }
+
+  /// Takes half the time of opening the layer, where the header is as short as Varve writes it.
+  private static Optional<VarveIdentity> identity(Path file) throws IOException {
+    ByteBuffer start = ByteBuffer.allocate(USUAL_HEADER);
+    try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE)) {
+      storage.read(0, start);
+    }
+    HeaderArea header = HeaderArea.parseStart(start.flip());
+    return header == null ? LayerFiles.identity(file) : header.identity();
   }
 
   /// True if an unknown file is this snapshot.
@@ -170,6 +191,11 @@ public final class UnknownReaders {
 
   /// True if an unknown file reads this layer.
   public boolean read(UUID layer) {
+    LayerRow row = known.get(layer);
+    // Books that have a layer as active are older than every layer on it, and have no row of one.
+    if (row == null || row.role() != NodeRole.ACTIVE) {
+      compared();
+    }
     return readers.containsKey(PoolSite.fileName(layer));
   }
 

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static io.varve.engine.TestBed.BLOCK;
+import static io.varve.engine.TestBed.POOL;
+import static io.varve.engine.TestBed.at;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import io.varve.engine.model.SnapshotKindChoice;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// A pool gets the books of its copy, and the layers that it lacks. Each row has a file then, but
+/// not each header agrees with its row.
+final class RestoredBooksTest {
+  @TempDir Path root;
+  private TestBed bed;
+  private TestBed copy;
+
+  @BeforeEach
+  void open() {
+    bed = new TestBed(root).withPool().withDisk("d", 8 * BLOCK);
+    copy = new TestBed(root.resolve("copy"));
+    copy.passes(Duration.ofHours(1));
+    bed.write("d", 0, 1, 4 * BLOCK);
+    take(bed, "d", "first");
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+    copy.close();
+  }
+
+  private static void take(TestBed where, String disk, String name) {
+    where.varve.snapshots().create(at(disk), name, SnapshotKindChoice.AUTO);
+  }
+
+  private static void delete(TestBed where, String snapshot) {
+    where.varve.snapshots().delete(at(snapshot));
+    where.runJobs();
+  }
+
+  private void copyPool() throws IOException {
+    MixedCopiesTest.copy(bed.folder, copy.folder);
+    copy.varve.pools().rescan(copy.folder);
+  }
+
+  private void restore() throws IOException {
+    MixedCopiesTest.put(copy.books(), bed.books());
+    for (Path file : copy.layerFiles()) {
+      Path place = bed.folder.resolve(copy.folder.relativize(file));
+      if (!Files.exists(place)) {
+        MixedCopiesTest.put(file, place);
+      }
+    }
+  }
+
+  @Test
+  void aLayerIsNotMergedAwayBeneathAFileWhoseRowHasAnotherBase() throws IOException {
+    take(bed, "d", "second");
+    take(bed, "d", "third");
+    copyPool();
+    delete(bed, "d@second");
+    restore();
+
+    delete(bed, "d@first");
+
+    assertThat(bed.read("d@third", 0)).isEqualTo(1);
+    assertThat(bed.varve.jobs().list(POOL, false).getFirst().reason()).contains("pool rescan");
+    bed.varve.pools().rescan(POOL);
+    delete(bed, "d@second");
+    assertThat(bed.layerFiles()).hasSize(2);
+    assertThat(bed.read("d@third", 0)).isEqualTo(1);
+  }
+
+  @Test
+  void aLayerIsNotDeletedBeneathAFileWhoseRowIsInAnotherFamily() throws IOException {
+    bed.varve.clones().fast(at("d@first"), "c");
+    take(bed, "c", "own");
+    copyPool();
+    copy.varve.clones().flatten(at("c"));
+    copy.runJobs();
+    delete(bed, "c@own");
+    restore();
+
+    assertThatExceptionOfType(BusyException.class)
+        .isThrownBy(() -> bed.varve.disks().delete(at("d"), true));
+
+    bed.varve.pools().rescan(POOL);
+    assertThat(bed.read("c", 0)).isEqualTo(1);
+  }
+
+  /// By the rows, both readers of the first layer hide its first block.
+  @Test
+  void aLayerIsNotPunchedBeneathAFileWhoseRowHasAnotherBase() throws IOException {
+    bed.varve.clones().fast(at("d@first"), "other");
+    bed.varve.clones().fast(at("d@first"), "c");
+    bed.write("d", 0, 2, 3 * BLOCK);
+    bed.write("other", 0, 3, 3 * BLOCK);
+    take(bed, "c", "own");
+    copyPool();
+    copy.varve.clones().flatten(at("c"));
+    copy.runJobs();
+    delete(bed, "c@own");
+    restore();
+
+    delete(bed, "d@first");
+    bed.varve.pools().compact(POOL, false);
+    bed.runJobs();
+
+    bed.varve.pools().rescan(POOL);
+    assertThat(bed.read("c", 0)).isEqualTo(1);
+  }
+}
