@@ -12,10 +12,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// A pool gets the books of its copy, and the layers that it lacks. Each row has a file then, but
 /// not each header agrees with its row.
@@ -118,5 +122,66 @@ final class RestoredBooksTest {
 
     bed.varve.pools().rescan(POOL);
     assertThat(bed.read("c", 0)).isEqualTo(1);
+  }
+
+  /// One layer is a snapshot in the copy, and the disk or another snapshot in the pool.
+  @ParameterizedTest
+  @ValueSource(strings = {"d", "d@mine"})
+  void aDeleteTakesNoOtherStateInTheSameFile(String state) throws IOException {
+    goApart(state);
+    restore();
+
+    for (Duration grace : List.of(Duration.ZERO, Duration.ofDays(1))) {
+      assertThatExceptionOfType(DamagedException.class)
+          .isThrownBy(() -> bed.varve.snapshots().delete(List.of(at("d@theirs")), grace))
+          .satisfies(e -> assertThat(e.cure()).contains("pool rescan"));
+    }
+
+    bed.varve.pools().rescan(POOL);
+    assertThat(bed.read(state, 0)).isEqualTo(7);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"d", "d@mine"})
+  void aDeleteInTheCopyTakesNoOtherStateInTheSameFile(String state) throws IOException {
+    goApart(state);
+    Path file = copy.varve.snapshots().show(at("d@theirs")).file();
+    copy.varve.snapshots().delete(at("d@theirs"));
+    restore();
+    Path own = bed.folder.resolve(copy.folder.relativize(file));
+    byte[] before = Files.readAllBytes(own);
+
+    bed.varve.pools().collect(POOL, true);
+    bed.runJobs();
+
+    assertThat(own).exists();
+    assertThat(Arrays.mismatch(Files.readAllBytes(own), before)).isEqualTo(-1);
+    bed.varve.pools().rescan(POOL);
+    assertThat(bed.read(state, 0)).isEqualTo(7);
+  }
+
+  private void goApart(String state) throws IOException {
+    copyPool();
+    take(copy, "d", "theirs");
+    bed.write("d", 0, 7, BLOCK);
+    if (state.equals("d@mine")) {
+      take(bed, "d", "mine");
+    }
+  }
+
+  @Test
+  void aDiskThatCameBackOutlivesBooksInWhichItIsDeleted() throws IOException {
+    bed.varve.disks().delete(at("d"), true, Duration.ofDays(1));
+    copyPool();
+    bed.varve.disks().undelete(at("d"), null);
+    bed.write("d", 0, 7, BLOCK);
+    restore();
+
+    bed.varve.pools().collect(POOL, true);
+    bed.runJobs();
+
+    bed.varve.pools().rescan(POOL);
+    assertThat(bed.read("d", 0)).isEqualTo(7);
+    assertThat(bed.read("d@first", 0)).isEqualTo(1);
   }
 }

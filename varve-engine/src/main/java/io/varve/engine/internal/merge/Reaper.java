@@ -7,6 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.OtherState;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.VmStates;
@@ -45,6 +46,8 @@ import org.jspecify.annotations.Nullable;
 public final class Reaper {
   private static final String NOT_MARKED =
       "a file could not be marked as deleted while another program has it open";
+  private static final String SPARED =
+      "files that the books have as deleted hold other states, and stay: varve pool rescan ";
 
   private final Context context;
   private final RemoveLayer remove;
@@ -72,6 +75,7 @@ public final class Reaper {
   public DeleteOutcome deleteUntil(
       PoolSite site, UUID family, List<SnapshotRow> names, List<String> shown, long until)
       throws IOException {
+    requireMeant(site, names);
     List<String> notes = new ArrayList<>();
     if (!retire.retire(site, family, names, shown, until)) {
       notes.add(NOT_MARKED);
@@ -94,6 +98,7 @@ public final class Reaper {
   /// Deletes storage snapshots of one family, under its lock, and removes what nobody reads then.
   public DeleteOutcome delete(
       PoolSite site, UUID family, List<SnapshotRow> names, List<String> shown) throws IOException {
+    requireMeant(site, names);
     List<String> notes = new ArrayList<>();
     long freed = 0;
     int removed = 0;
@@ -121,6 +126,12 @@ public final class Reaper {
     int others = removed + collected.removed() - (layers.size() - left.size());
     return new DeleteOutcome(
         how, freed + collected.freedBytes(), 0, 0, 0, true, others, List.copyOf(jobs), notes);
+  }
+
+  private void requireMeant(PoolSite site, List<SnapshotRow> names) throws IOException {
+    for (SnapshotRow name : names) {
+      OtherState.requireNone(site, context.read(tx -> Layers.require(tx, name.layer())));
+    }
   }
 
   /// The quick way for one layer that nobody reads; null if that is not so.
@@ -176,16 +187,42 @@ public final class Reaper {
     Family left = context.read(tx -> Family.of(tx.layersOfFamily(family)));
     List<UUID> jobs =
         context.read(tx -> queue.ensure(tx, site.row().id(), family, left, Map.of(), anew));
-    int retired = 0;
-    for (LayerRow row : left.layers()) {
-      retired += row.role() == NodeRole.RETIRED ? 1 : 0;
-      if (anew && (row.role() == NodeRole.RETIRED || row.role() == NodeRole.DELETED)) {
-        // The program that kept the mark away when the name went may be gone by now.
+    if (anew) {
+      markAgain(site, left, notes);
+    }
+    int retired =
+        (int) left.layers().stream().filter(row -> row.role() == NodeRole.RETIRED).count();
+    return new Collected(removed.layers, removed.bytes, retired, jobs, notes);
+  }
+
+  /// The program that kept a mark away when the name went may be gone by now.
+  private void markAgain(PoolSite site, Family tree, List<String> notes) throws IOException {
+    List<LayerRow> nameless =
+        tree.layers().stream()
+            .filter(row -> row.role() == NodeRole.RETIRED || row.role() == NodeRole.DELETED)
+            .toList();
+    Set<UUID> spared = disksWithOtherStates(site, nameless);
+    if (!spared.isEmpty()) {
+      notes.add(SPARED + site.row().name());
+    }
+    for (LayerRow row : nameless) {
+      if (!spared.contains(row.disk())) {
         long until = context.read(tx -> RetireLayer.until(tx, row));
-        RetireLayer.mark(context, site, family, row.id(), until);
+        RetireLayer.mark(context, site, row.family(), row.id(), until);
       }
     }
-    return new Collected(removed.layers, removed.bytes, retired, jobs, notes);
+  }
+
+  /// Such a disk may have come back with all its snapshots after these books were copied.
+  private static Set<UUID> disksWithOtherStates(PoolSite site, List<LayerRow> layers)
+      throws IOException {
+    Set<UUID> disks = new HashSet<>();
+    for (LayerRow layer : layers) {
+      if (OtherState.isIn(site, layer)) {
+        disks.add(layer.disk());
+      }
+    }
+    return disks;
   }
 
   /// @param bytes that the store has back
@@ -233,23 +270,27 @@ public final class Reaper {
   /// Deleted snapshots that could come back until this moment or an earlier one cannot any more,
   /// and are dealt with as others are. Under the family's lock.
   public void endGraces(PoolSite site, UUID family, long moment) throws IOException {
-    List<DeletedRow> ended = new ArrayList<>();
-    List<String> shown = new ArrayList<>();
+    List<Due> due = new ArrayList<>();
     context.write(tx -> {
-      ended.clear();
-      shown.clear();
+      due.clear();
       for (DeletedRow row : tx.deletedSnapshots(site.row().id())) {
         LayerRow layer = Layers.require(tx, row.layer());
         if (row.untilMillis() <= moment && layer.family().equals(family)) {
-          ended.add(row);
-          shown.add(tx.disk(layer.disk()).map(disk -> disk.name() + "@").orElse("") + row.name());
+          String disk = tx.disk(layer.disk()).map(own -> own.name() + "@").orElse("");
+          due.add(new Due(row, layer, disk + row.name()));
         }
       }
     });
-    if (!ended.isEmpty()) {
-      retire.end(site, family, ended, shown);
+    Set<UUID> spared = disksWithOtherStates(site, due.stream().map(Due::layer).toList());
+    due.removeIf(each -> spared.contains(each.layer.disk()));
+    if (!due.isEmpty()) {
+      List<String> shown = due.stream().map(Due::shown).toList();
+      retire.end(site, family, due.stream().map(Due::row).toList(), shown);
     }
   }
+
+  /// A deleted state whose time is over.
+  private record Due(DeletedRow row, LayerRow layer, String shown) {}
 
   static CollectOutcome outcome(Collected at) {
     return new CollectOutcome(at.removed(), at.freedBytes(), 0, at.kept(), at.notes());

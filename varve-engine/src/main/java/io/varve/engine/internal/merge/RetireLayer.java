@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.OtherState;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Family;
@@ -94,6 +95,9 @@ public final class RetireLayer extends ListedVerb<RetireLayer.Retired> {
   /// when its name went, and says it in the end.
   static VarveIdentity told(CatalogTx tx, UUID layer, VarveIdentity own) {
     LayerRow row = Layers.require(tx, layer);
+    if (OtherState.is(row, own)) {
+      return own;
+    }
     return switch (row.role()) {
       case ACTIVE, SNAPSHOT -> own;
       case RETIRED -> retired(own, own.frozenEpochMillis());

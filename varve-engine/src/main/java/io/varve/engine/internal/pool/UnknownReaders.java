@@ -53,7 +53,7 @@ public final class UnknownReaders {
   /// What the unknown files tell of themselves, by their names.
   private final Map<String, VarveIdentity> identities = new HashMap<>();
 
-  /// Files with a row that tells another base.
+  /// Files that differ from their rows.
   private final Set<Path> others = new HashSet<>();
 
   /// The rows that have a file, by their ids.
@@ -146,10 +146,19 @@ public final class UnknownReaders {
     return this;
   }
 
-  /// Notes a file that stands on another layer than its row tells.
+  /// Notes a file that stands on another layer than its row has. A file with an [OtherState] counts
+  /// as its own reader.
   private void noteOther(Path file, LayerRow row) {
     try {
-      UUID parent = identity(file).map(VarveIdentity::parentId).orElse(null);
+      VarveIdentity header = identity(file).orElse(null);
+      if (header == null) {
+        return;
+      }
+      if (OtherState.is(row, header)) {
+        readers.putIfAbsent(row.file(), file);
+        others.add(file);
+      }
+      UUID parent = header.parentId();
       if (parent != null && !parent.equals(row.parent())) {
         readers.putIfAbsent(PoolSite.fileName(parent), file);
         others.add(file);
@@ -210,8 +219,11 @@ public final class UnknownReaders {
 
   /// Why this layer has to stay.
   public String why(UUID layer) {
-    return "%s reads %s, and this catalog does not know it"
-        .formatted(readers.get(PoolSite.fileName(layer)), PoolSite.fileName(layer));
+    String name = PoolSite.fileName(layer);
+    Path file = site.file(name);
+    return file.equals(readers.get(name))
+        ? OtherState.why(file)
+        : "%s reads %s, and this catalog does not know it".formatted(readers.get(name), name);
   }
 
   public String cure(UUID layer) {
