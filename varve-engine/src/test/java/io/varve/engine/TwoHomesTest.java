@@ -26,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -110,8 +111,10 @@ class TwoHomesTest {
   @Test
   void loseNothingWhenTheyWorkAtOnce() throws Exception {
     List<Future<?>> work = new ArrayList<>();
+    // Before it makes a disk, an engine may take the lock of the other's new disk for a moment.
+    Varve patient = Varve.open(bed.config.withLockWait(Duration.ofMinutes(1)));
     try (ExecutorService threads = Executors.newFixedThreadPool(2)) {
-      for (Varve varve : List.of(bed.varve, other)) {
+      for (Varve varve : List.of(patient, other)) {
         String disk = varve == other ? "b" : "a";
         work.add(
             threads.submit(() -> {
