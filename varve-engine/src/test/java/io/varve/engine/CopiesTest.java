@@ -420,7 +420,7 @@ class CopiesTest {
 
   @Test
   void aSenderCannotPushOutTheDaysBefore() throws Exception {
-    Instant day = Instant.now().truncatedTo(ChronoUnit.DAYS).minus(5, ChronoUnit.DAYS);
+    Instant day = TestBed.START.truncatedTo(ChronoUnit.DAYS).minus(5, ChronoUnit.DAYS);
     String last = null;
     for (int i = 0; i < 6; i++) {
       here.write("a", 0, i + 1, 512);

@@ -11,7 +11,9 @@ import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -64,7 +66,8 @@ class KnownVmTest {
 
   @Test
   void aVmThatIsGoneIsForgottenUnderItsName() throws IOException {
-    assertThat(bed.varve.vms().add("other", "fake:nobody").cure())
+    Varve hasty = Varve.open(bed.config.withPause(_ -> {}));
+    assertThat(hasty.vms().add("other", "fake:nobody").cure())
         .isEqualTo("Start the VM, or forget it: varve vm remove other.");
     bed.varve.vms().remove("other");
   }
@@ -73,18 +76,18 @@ class KnownVmTest {
   void aVmThatIsBeingStartedIsWaitedFor() throws Exception {
     bed.varve.vms().remove("shop");
     vm.close();
-    Thread start =
-        Thread.ofPlatform()
-            .start(() -> {
-              try {
-                Thread.sleep(200);
-                vm = startVm();
-              } catch (IOException | InterruptedException e) {
-                throw new IllegalStateException(e);
-              }
-            });
-    VmView added = bed.varve.vms().add("shop", vm.address());
-    start.join();
+    AtomicInteger pauses = new AtomicInteger();
+    Pause starting =
+        _ -> {
+          try {
+            if (pauses.incrementAndGet() == 4) {
+              vm = startVm();
+            }
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        };
+    VmView added = Varve.open(bed.config.withPause(starting)).vms().add("shop", vm.address());
 
     assertThat(added.status()).isEqualTo(VmStatus.RUNNING);
   }

@@ -47,7 +47,8 @@ final class LayerSpacesTest {
 
   @Test
   void keepsNothingOfAFileThatWasJustChanged() throws IOException {
-    LayerSpaces spaces = new LayerSpaces(System::currentTimeMillis, null);
+    long changed = Files.getLastModifiedTime(file).toMillis();
+    LayerSpaces spaces = new LayerSpaces(() -> changed + 1000, null);
     assertThat(spaces.of(file)).isNotSameAs(spaces.of(file));
   }
 
