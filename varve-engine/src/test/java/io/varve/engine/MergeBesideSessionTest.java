@@ -160,14 +160,15 @@ final class MergeBesideSessionTest {
     assertThat(bed.readAll("d")).isEqualTo(expected);
   }
 
-  /// Files without a name that this process has open.
-  private static List<String> deletedFiles() throws IOException {
+  /// Files of this pool without a name that this process has open.
+  private List<String> deletedFiles() throws IOException {
+    String pool = bed.folder.toRealPath().toString();
     List<String> deleted = new ArrayList<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
       for (Path file : files) {
         try {
           String name = Files.readSymbolicLink(file).toString();
-          if (name.endsWith(".qcow2 (deleted)")) {
+          if (name.startsWith(pool) && name.endsWith(".qcow2 (deleted)")) {
             deleted.add(name);
           }
         } catch (NoSuchFileException _) {
