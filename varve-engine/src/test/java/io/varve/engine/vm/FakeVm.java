@@ -237,7 +237,7 @@ public final class FakeVm implements AutoCloseable {
   /// The power goes: what was not flushed may be lost, the locks are gone.
   @Override
   public void close() throws IOException {
-    FakeVmLink.VMS.remove(name);
+    FakeVmLink.VMS.values().removeIf(vm -> vm == this);
     if (FakeServerLink.server == this) {
       FakeServerLink.server = null;
     }

@@ -30,7 +30,7 @@ public final class FakeVmLink implements VmLink {
 
   @Override
   public List<String> addressesOf(long process) {
-    // Other tests leave the definitions of clones.
+    // A clone may have a definition alone.
     List<String> running = VMS.values().stream().filter(FakeVm::runs).map(FakeVm::address).toList();
     return process == ProcessHandle.current().pid() && running.size() == 1 ? running : List.of();
   }
