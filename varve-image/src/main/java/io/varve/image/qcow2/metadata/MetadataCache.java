@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /// Pieces of L2 tables and refcount blocks in memory, under one bound for the whole layer.
 ///
-/// - A block is `min(cluster, 4096)` bytes, keyed by its host offset.
+/// - A block is `min(cluster, 4096)` bytes, keyed by its number in the file.
 /// - A caller that reads a table from one end to the other gets the rest of it with the second
 ///   block.
 /// - Clean blocks are evicted by a second-chance clock; others stay until an [Epoch] has brought
@@ -86,6 +86,11 @@ public class MetadataCache {
     return blockSize;
   }
 
+  /// Offsets themselves would share few bins of the hash table.
+  private long key(long hostOffset) {
+    return hostOffset >>> Integer.numberOfTrailingZeros(blockSize);
+  }
+
   /// The block of an L2 table that holds this host offset, loaded if need be.
   public MetadataBlock get(long hostOffset) throws IOException {
     return get(hostOffset, false);
@@ -100,7 +105,7 @@ public class MetadataCache {
   /// before it is a hole, and all zero. The offset itself where its block is here, or that cannot
   /// be told without reading.
   public long storedFrom(long hostOffset, long end) throws IOException {
-    boolean here = blocks.containsKey(hostOffset & -(long) blockSize);
+    boolean here = blocks.containsKey(key(hostOffset));
     if (here || dirtyBlocks() > 0 || !sealed.isEmpty()) {
       return hostOffset;
     }
@@ -128,7 +133,7 @@ public class MetadataCache {
 
   private MetadataBlock get(long hostOffset, boolean counts) throws IOException {
     long start = hostOffset & -(long) blockSize;
-    MetadataBlock block = blocks.get(start);
+    MetadataBlock block = blocks.get(key(start));
     if (block == null) {
       block = load(start, counts);
     }
@@ -166,7 +171,7 @@ public class MetadataCache {
 
   private MetadataBlock keep(long start, byte[] bytes, boolean counts) {
     MetadataBlock loaded = new MetadataBlock(start, bytes, counts);
-    MetadataBlock raced = blocks.putIfAbsent(start, loaded);
+    MetadataBlock raced = blocks.putIfAbsent(key(start), loaded);
     return raced != null ? raced : loaded;
   }
 
@@ -177,7 +182,7 @@ public class MetadataCache {
     if (written.length <= MAX_ADDED) {
       for (int i = 0; i < written.length / blockSize; i++) {
         long at = hostOffset + (long) i * blockSize;
-        blocks.put(at, new MetadataBlock(at, piece(written, i), counts));
+        blocks.put(key(at), new MetadataBlock(at, piece(written, i), counts));
       }
       evict();
     }
@@ -232,7 +237,7 @@ public class MetadataCache {
     if (!block.dirty) {
       block.dirty = true;
       waiting(stage).put(block.offset(), block);
-      blocks.put(block.offset(), block);
+      blocks.put(key(block.offset()), block);
     }
   }
 
@@ -245,11 +250,11 @@ public class MetadataCache {
     early.subMap(start, end).clear();
     late.subMap(start, end).clear();
     if ((end - start) / blockSize > blocks.size()) {
-      blocks.keySet().removeIf(at -> at >= start && at < end);
+      blocks.values().removeIf(block -> block.offset() >= start && block.offset() < end);
       return;
     }
     for (long at = start; at < end; at += blockSize) {
-      blocks.remove(at);
+      blocks.remove(key(at));
     }
   }
 
@@ -304,7 +309,7 @@ public class MetadataCache {
   /// A table that was new may be referred to by now.
   private void again(List<MetadataBlock> run) {
     for (MetadataBlock block : run) {
-      if (blocks.get(block.offset()) == block) {
+      if (blocks.get(key(block.offset())) == block) {
         markDirty(block, block.counts ? WriteStage.BEFORE_REFERENCES : WriteStage.REFERENCES);
       }
     }
