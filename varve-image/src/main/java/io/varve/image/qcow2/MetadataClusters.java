@@ -33,7 +33,7 @@ record MetadataClusters(ClusterSet all, ClusterSet disputed) {
       found.addTable(geometry, entry.l1Offset(), Math.min(bytes, Limits.MAX_L1_BYTES));
     }
     ClusterSet blocks = new ClusterSet();
-    for (int i = 0; i < refcountTable.size(); i++) {
+    for (int i = 0; i < refcountTable.endOfUsed(); i++) {
       found.addOne(geometry, RefcountTableEntry.offset(refcountTable.get(i)), blocks);
     }
     ClusterSet tables = new ClusterSet();

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 
@@ -21,13 +22,22 @@ public final class EntryTable {
   private static final int CHUNK_ENTRIES = 1 << 17;
 
   private final long offset;
-  private final long[] entries;
+  private final int size;
+
+  /// The entries behind these are zero. A refcount table has thousands, and few in use.
+  private long[] entries;
+
   private final BitSet dirtySectors = new BitSet();
 
   /// A table with these entries at a host offset; all of it is taken to be on disk already.
   public EntryTable(long offset, long[] entries) {
     this.offset = offset;
-    this.entries = entries;
+    this.size = entries.length;
+    int used = size;
+    while (used > 0 && entries[used - 1] == 0) {
+      used--;
+    }
+    this.entries = Arrays.copyOf(entries, used);
   }
 
   /// Reads `count` entries; what lies past the end of the storage is zero.
@@ -58,11 +68,11 @@ public final class EntryTable {
   }
 
   public int size() {
-    return entries.length;
+    return size;
   }
 
   public long byteLength() {
-    return (long) entries.length * Long.BYTES;
+    return (long) size * Long.BYTES;
   }
 
   /// Host offset of an entry.
@@ -71,7 +81,19 @@ public final class EntryTable {
   }
 
   public long get(int index) {
-    return entries[index];
+    return Objects.checkIndex(index, size) < entries.length ? entries[index] : 0;
+  }
+
+  /// All entries from this index on are zero.
+  public int endOfUsed() {
+    return entries.length;
+  }
+
+  private void put(int index, long value) {
+    if (Objects.checkIndex(index, size) >= entries.length) {
+      entries = Arrays.copyOf(entries, Math.min(size, 2 * index + 1));
+    }
+    entries[index] = value;
   }
 
   /// True if an entry leads to this cluster.
@@ -84,8 +106,8 @@ public final class EntryTable {
   }
 
   public void set(int index, long value) {
-    if (entries[index] != value) {
-      entries[index] = value;
+    if (get(index) != value) {
+      put(index, value);
       dirtySectors.set(index / PER_SECTOR);
     }
   }
@@ -94,7 +116,7 @@ public final class EntryTable {
   public void write(Storage storage, int index, long value) throws IOException {
     ByteBuffer word = ByteBuffer.allocate(Long.BYTES).putLong(0, value);
     storage.write(positionOf(index), word);
-    entries[index] = value;
+    put(index, value);
   }
 
   public long[] copyOfEntries(int length) {
@@ -114,9 +136,9 @@ public final class EntryTable {
       int first = sector;
       int end = dirtySectors.nextClearBit(sector);
       int from = sector * PER_SECTOR;
-      int n = Math.min(end * PER_SECTOR, entries.length) - from;
+      int n = Math.min(end * PER_SECTOR, size) - from;
       ByteBuffer bytes = ByteBuffer.allocate(n * Long.BYTES);
-      bytes.asLongBuffer().put(entries, from, n);
+      bytes.asLongBuffer().put(entries, from, Math.min(n, entries.length - from));
       dirtySectors.clear(sector, end);
       writes.add(
           new SealedWrite(positionOf(from), bytes, false, () -> dirtySectors.set(first, end)));
