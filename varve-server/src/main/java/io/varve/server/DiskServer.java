@@ -37,6 +37,9 @@ public final class DiskServer implements Closeable {
   /// A client waits for a verb that has its disk, and for a disk of many layers to open.
   private static final Duration LONGEST_OPENING = Duration.ofMinutes(5);
 
+  /// A thousand clones with several disks each.
+  private static final int MOST_CONNECTIONS = 4000;
+
   private final DiskHost host;
   private final ExportPlaces places;
   private final NbdServer nbd;
@@ -111,7 +114,10 @@ public final class DiskServer implements Closeable {
     ServedDisks served = new ServedDisks(varve, offers, clients, resets, disks);
     NbdServer nbd =
         NbdServer.start(
-            ServerOptions.unix(disks).withNotices(options.log()).withHandshake(LONGEST_OPENING),
+            ServerOptions.unix(disks)
+                .withNotices(options.log())
+                .withHandshake(LONGEST_OPENING)
+                .withConnections(MOST_CONNECTIONS),
             served);
     try {
       letIn(disks, options.group());
