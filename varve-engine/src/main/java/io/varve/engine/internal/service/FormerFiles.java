@@ -30,10 +30,13 @@ final class FormerFiles {
   /// A guest that is only reset keeps the UEFI variables and the TPM that it has.
   static void requireSame(RunningVm running, String vm, String snapshot, @Nullable KeptState state)
       throws IOException {
-    if (state == null) {
-      return;
+    if (state != null) {
+      requireSame(running.files(), vm, snapshot, state);
     }
-    List<VmFile> now = running.files();
+  }
+
+  static void requireSame(List<VmFile> now, String vm, String snapshot, KeptState state)
+      throws IOException {
     for (VmFile kept : state.files()) {
       Optional<VmFile> file =
           now.stream().filter(each -> each.name().equals(kept.name())).findFirst();
@@ -68,7 +71,7 @@ final class FormerFiles {
 
   /// Where the VM has its files now; where it had them, if nothing tells of a VM that is off.
   List<VmFile> places(String vm, KeptState state) throws IOException {
-    try (Runner runner = parts.runners().connect(vm)) {
+    try (Runner runner = parts.runners().connectGuest(vm)) {
       return runner.vm().files();
     } catch (IOException | RuntimeException _) {
       List<VmFile> places = new ArrayList<>();

@@ -15,6 +15,7 @@ import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +44,7 @@ final class StateNotes {
   private @Nullable Runner reach(String vm) {
     Runner runner = null;
     try {
-      runner = parts.runners().connect(vm);
+      runner = parts.runners().connectGuest(vm);
       parts.runners().book().sawFiles(vm, runner.vm().files());
       return runner;
     } catch (IOException | RuntimeException _) {
@@ -107,9 +108,12 @@ final class StateNotes {
       Args first = noted.getFirst();
       List<UUID> snapshots = noted.stream().map(each -> each.id("snapshot")).toList();
       long when = first.number("when");
+      // The server reverts disks at rest beneath a guest that stands.
+      boolean off = known == null || known.state() == VmState.OFF;
+      Consistency reached = off ? Consistency.OFF : Consistency.CRASH;
       StateRecord record =
-          record(id, vm, first.text("keep"), when, Consistency.OFF, known, disks, snapshots);
-      begin(record, disks, known).seal(Consistency.OFF, known == null ? () -> files : known::files);
+          record(id, vm, first.text("keep"), when, reached, known, disks, snapshots);
+      begin(record, disks, known).seal(reached, known == null ? () -> files : known::files);
     }
   }
 

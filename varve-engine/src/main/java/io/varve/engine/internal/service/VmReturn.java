@@ -96,6 +96,14 @@ final class VmReturn {
     }
   }
 
+  /// Refuses a reset by the server where the VM's own files have changed since the snapshot.
+  void requireSameFiles(String vm, List<Resolver.Found> disks, String snapshot) throws IOException {
+    KeptState state = snapshots.state(disks, snapshot).orElse(null);
+    if (state != null && !state.files().isEmpty()) {
+      FormerFiles.requireSame(former.places(vm, state), vm, snapshot, state);
+    }
+  }
+
   /// Lets a VM go on from the memory of the snapshot that its disks stand on.
   void goOn(String vm, List<Resolver.Found> disks) throws IOException {
     String snapshot = null;

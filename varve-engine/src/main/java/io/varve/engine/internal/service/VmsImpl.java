@@ -248,7 +248,7 @@ final class VmsImpl implements Vms {
                 + snapshot
                 + " NEW.");
       }
-      if (own.runs() && spec.restart() && revertsItself(name, snapshot, keepAs)) {
+      if (own.runs() && spec.restart() && revertsItself(name, own, snapshot, keepAs)) {
         // Its guest asks for the disks once it boots.
         return view(runners().book().require(name))
             .withStatus(VmStatus.valueOf(own.state().name()));
@@ -259,8 +259,9 @@ final class VmsImpl implements Vms {
     });
   }
 
-  private boolean revertsItself(String name, String snapshot, @Nullable String keepAs)
-      throws IOException {
+  private boolean revertsItself(
+      String name, VmDisks.Own own, String snapshot, @Nullable String keepAs) throws IOException {
+    back.requireSameFiles(name, disks.found(own), snapshot);
     try (Runner runner = runners().connect(name)) {
       return runner.vm().revert(name, snapshot, keepAs);
     }
@@ -292,7 +293,9 @@ final class VmsImpl implements Vms {
   /// Takes disks back that the server has taken away from a guest, which waits for them.
   void revertTaken(String name, List<DiskAddress> taken, String snapshot, VmRevertSpec spec)
       throws IOException {
-    revert(name, new VmDisks.Own(VmState.OFF, taken, List.of()), snapshot, spec, _ -> {});
+    // The guest may have changed its files until it stood.
+    Condition same = found -> back.requireSameFiles(name, found, snapshot);
+    revert(name, new VmDisks.Own(VmState.OFF, taken, List.of()), snapshot, spec, same);
   }
 
   @Override

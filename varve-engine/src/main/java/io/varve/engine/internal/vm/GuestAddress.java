@@ -41,7 +41,7 @@ public record GuestAddress(String server, String guest) {
         .toList();
   }
 
-  /// Those disks of the server, as a VM.
+  /// The VM with those disks of the server.
   RunningVm connect() throws VmException {
     List<String> disks;
     try (RunningVm vm = VmLinks.connect(guest)) {
@@ -50,7 +50,7 @@ public record GuestAddress(String server, String guest) {
     if (disks.isEmpty()) {
       throw new VmGoneException("it has no disk from varve serve any more", null);
     }
-    return VmLinks.connect(server + "#" + String.join(",", disks));
+    return new ServedGuest(this, VmLinks.connect(server + "#" + String.join(",", disks)));
   }
 
   private List<String> names(RunningVm vm) throws VmException {

@@ -72,6 +72,13 @@ public final class Runners {
     return connect(book.require(name));
   }
 
+  /// Connects to the program that runs the guest of a VM, also where the server has its disks.
+  public Runner connectGuest(String name) throws IOException {
+    VmBook.Entry entry = book.require(name);
+    GuestAddress served = GuestAddress.parse(entry.address());
+    return connect(served == null ? entry : new VmBook.Entry(name, served.guest()));
+  }
+
   /// A VM that did not answer is not asked again in the same call.
   public static Runner connect(VmBook.Entry entry) throws VmException {
     VmException silent = Call.silent(entry.address());
