@@ -9,8 +9,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.server.client.ServeLink;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
@@ -94,22 +92,6 @@ class ServedGuestIT {
     return at(clone.snapshot());
   }
 
-  @Test
-  void disksOfOneVmAreSnapshottedAtOneInstant() throws IOException {
-    try (ServerBed bed = new ServerBed(folder).withDisk("a", 64 << 20).withDisk("b", 64 << 20);
-        QemuGuest guest = QemuGuest.boot(setup(bed.sockets.resolve("nbd.sock"), "a", "b"))) {
-      Path api = bed.sockets.resolve(ServeLink.SOCKET);
-      bed.verbs.vms().add("vm", "serve:" + api + "#p/a,p/b");
-      for (int i = 1; i <= 5; i++) {
-        guest.awaitProgress();
-        bed.verbs.vms().snapshot("vm", "s" + i, VmSnapshotSpec.PLAIN);
-        Path a = bed.verbs.snapshots().show(at("a@s" + i)).file();
-        Path b = bed.verbs.snapshots().show(at("b@s" + i)).file();
-        assertThat(GuestNumbers.requireWhole(folder, a, b)).isPositive();
-      }
-    }
-  }
-
   /// The way that the guide tells: the server takes the disk from a VM that is paused, and gives it
   /// back with another content. Its guest starts anew from that.
   @Test
@@ -154,7 +136,7 @@ class ServedGuestIT {
     }
   }
 
-  private static GuestSetup setup(Path socket, String... disks) {
+  static GuestSetup setup(Path socket, String... disks) {
     GuestSetup setup = GuestSetup.on().withWords("disks=" + disks.length, "lazy=1", "ring=1024");
     for (String disk : disks) {
       setup =

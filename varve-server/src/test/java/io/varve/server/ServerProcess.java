@@ -4,6 +4,7 @@ package io.varve.server;
 import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
+import io.varve.testkit.ToolRun;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
@@ -21,17 +22,7 @@ final class ServerProcess implements Closeable {
   final List<String> said = new ArrayList<>();
 
   ServerProcess(Path home, Path sockets) throws IOException {
-    process =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "--enable-native-access=ALL-UNNAMED",
-                "-cp",
-                System.getProperty("java.class.path"),
-                ServerProcess.class.getName(),
-                home.toString(),
-                sockets.toString())
-            .redirectError(Redirect.INHERIT)
-            .start();
+    process = java(ServerProcess.class, home.toString(), sockets.toString());
     BufferedReader out = process.inputReader();
     for (String line = out.readLine(); !"ready".equals(line); line = out.readLine()) {
       if (line == null) {
@@ -39,6 +30,24 @@ final class ServerProcess implements Closeable {
       }
       said.add(line);
     }
+  }
+
+  /// Starts a class of the tests as a program.
+  static Process java(Class<?> main, String... arguments) throws IOException {
+    List<String> command =
+        new ArrayList<>(
+            List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "--enable-native-access=ALL-UNNAMED",
+                "-cp",
+                System.getProperty("java.class.path")));
+    if (System.getProperty("varve.iterations", "").isBlank()) {
+      // It lives for seconds, and the second compiler would take most of its time.
+      command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
+    }
+    command.add(main.getName());
+    command.addAll(List.of(arguments));
+    return new ProcessBuilder(command).redirectError(Redirect.INHERIT).start();
   }
 
   /// Serves until its standard input ends.
@@ -83,6 +92,11 @@ final class ServerProcess implements Closeable {
         .filter(line -> line.startsWith("RssAnon:"))
         .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) << 10)
         .sum();
+  }
+
+  /// Makes it hang, or go on.
+  void hang(boolean now) throws IOException {
+    ToolRun.of(List.of("kill", now ? "-STOP" : "-CONT", String.valueOf(process.pid()))).ok();
   }
 
   /// Kills it as by `kill -9`.

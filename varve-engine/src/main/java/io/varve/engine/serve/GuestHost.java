@@ -45,6 +45,11 @@ public interface GuestHost {
   /// True if a VM that runs has this disk from the server, also if it is not connected just now.
   boolean isHad(String disk, Path socket);
 
+  /// Thaws guests that a snapshot has left frozen, as far as they answer. Returns their addresses.
+  ///
+  /// @param socket where they ask for their disks
+  List<String> thawLeft(Path socket);
+
   /// The VM with this address, which may have ended.
   Guest reach(String address);
 

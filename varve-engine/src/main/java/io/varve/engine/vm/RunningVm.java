@@ -112,6 +112,19 @@ public interface RunningVm extends AutoCloseable {
     throw notReached();
   }
 
+  /// Makes sure that the guest runs, that its agent answers, and that nothing is frozen yet.
+  /// [Freeze#end] must follow.
+  default Freeze freeze() throws VmException {
+    throw notReached();
+  }
+
+  /// Thaws the guest's file systems, and waits some seconds at most.
+  ///
+  /// @return true if none is frozen now; false if the order is to be repeated
+  default boolean thaw() throws VmException {
+    throw notReached();
+  }
+
   private static VmException notReached() {
     return new VmException("the guest of this VM cannot be reached", "Shut the VM down.");
   }

@@ -62,6 +62,8 @@ import java.util.Optional;
 /// @param deleteSnapshot `int virDomainSnapshotDelete(virDomainSnapshotPtr snapshot, unsigned int
 ///   flags)`
 /// @param freeSnapshot `int virDomainSnapshotFree(virDomainSnapshotPtr snapshot)`
+/// @param freeze `int virDomainFSFreeze(virDomainPtr dom, const char **mountpoints, unsigned int
+///   nmountpoints, unsigned int flags)`
 /// @param thaw `int virDomainFSThaw(virDomainPtr dom, const char **mountpoints, unsigned int
 ///   nmountpoints, unsigned int flags)`
 /// @param fileSystems `int virDomainGetFSInfo(virDomainPtr dom, virDomainFSInfoPtr **info, unsigned
@@ -103,6 +105,7 @@ record Library(
     MethodHandle revert,
     MethodHandle deleteSnapshot,
     MethodHandle freeSnapshot,
+    MethodHandle freeze,
     MethodHandle thaw,
     MethodHandle fileSystems,
     MethodHandle freeFileSystem,
@@ -156,6 +159,7 @@ record Library(
         returnsInt(libvirt, "virDomainRevertToSnapshot", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainSnapshotDelete", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainSnapshotFree", ADDRESS),
+        returnsInt(libvirt, "virDomainFSFreeze", ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainFSThaw", ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainGetFSInfo", ADDRESS, ADDRESS, JAVA_INT),
         returnsNothing(libvirt, "virDomainFSInfoFree", ADDRESS),

@@ -178,6 +178,13 @@ public final class LibvirtDomain implements AutoCloseable {
     }
   }
 
+  /// `virDomainFSFreeze`: flushes and freezes all file systems of the guest and returns how many.
+  public int freeze() throws LibvirtException {
+    MemorySegment domain = pointer();
+    return library.number(
+        () -> (int) library.freeze().invokeExact(domain, MemorySegment.NULL, 0, 0));
+  }
+
   /// `virDomainFSThaw`: thaws all file systems of the guest and returns how many had been frozen.
   public int thaw() throws LibvirtException {
     MemorySegment domain = pointer();

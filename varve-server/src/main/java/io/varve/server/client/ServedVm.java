@@ -84,10 +84,18 @@ final class ServedVm implements RunningVm {
 
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
-    if (order.quiesce() || order.memory() != null) {
+    if (order.memory() != null) {
       throw new VmException(
-          "the server has the disks of a VM, and not its guest or its memory",
-          "Take the snapshot without them.");
+          "the VM has its disks from varve serve, and QEMU cannot save its memory at the instant of"
+              + " their snapshot",
+          "Leave --memory out. Or let the VM open its files itself: shut it down, then varve detach"
+              + " DISK.");
+    }
+    if (order.quiesce()) {
+      throw new VmException(
+          "the VM is known by its disks alone, and Varve cannot reach its guest to freeze it",
+          "Leave --quiesce out. Or make it known by its monitor: varve vm remove NAME, then varve"
+              + " vm add NAME --libvirt DOMAIN, or --qmp SOCKET.");
     }
     return new SwitchOutcome(0, false, server.switchTo(layers));
   }

@@ -180,6 +180,13 @@ public final class GuestReverts {
     }
   }
 
+  /// Sees to guests that a snapshot has left frozen. Told again and again.
+  public void thawLeft(Consumer<String> log) {
+    for (String guest : guests.thawLeft(socket)) {
+      log.accept("a snapshot was cut short: the guest of %s is frozen no more".formatted(guest));
+    }
+  }
+
   /// Sees to guests that stand since a server was killed, or since their VM did not answer. Told
   /// again and again.
   public synchronized void finishLeft(Consumer<String> log) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Count;
 import io.varve.engine.serve.DiskHost;
@@ -46,6 +47,9 @@ public final class LeftWrites {
 
   /// No request goes on for longer after the server has told that it lives.
   private static final long ALIVE_MILLIS = 500;
+
+  /// Each waits five seconds for a lock.
+  private static final int MOST_ATTEMPTS = 6;
 
   private static final int PIECE = 1 << 20;
 
@@ -142,7 +146,7 @@ public final class LeftWrites {
       // Before the disk is opened, which may change the files.
       untouched = noted.isUntouchedSince(left.lastAlive() + ALIVE_MILLIS);
     }
-    try (HeldDisk held = DiskHost.of(varve).open(disk.address())) {
+    try (HeldDisk held = open(disk)) {
       if (!Files.exists(copied)) {
         if (!untouched || !isTheSame(held, noted.layers.getLast())) {
           log.accept(
@@ -157,6 +161,19 @@ public final class LeftWrites {
       log.accept(
           "%s: put back %s that its clients had not flushed"
               .formatted(disk.address(), Count.of(writes, "write")));
+    }
+  }
+
+  /// A snapshot may still have the disk's lock: it waits in vain for the guest to freeze or thaw.
+  private HeldDisk open(DiskHost.Known disk) {
+    for (int attempt = 1; true; attempt++) {
+      try {
+        return DiskHost.of(varve).open(disk.address());
+      } catch (BusyException e) {
+        if (attempt == MOST_ATTEMPTS) {
+          throw e;
+        }
+      }
     }
   }
 

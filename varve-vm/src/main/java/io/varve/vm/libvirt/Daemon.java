@@ -45,6 +45,10 @@ final class Daemon {
     this.sign = sign;
   }
 
+  String uri() {
+    return uri;
+  }
+
   /// True if a call was given up.
   boolean isLost() {
     return lost;

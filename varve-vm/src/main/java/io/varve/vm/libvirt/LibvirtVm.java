@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
@@ -113,6 +114,21 @@ final class LibvirtVm implements RunningVm {
   @Override
   public void resume() throws VmException {
     order(domain.calls()::resume);
+  }
+
+  @Override
+  public Freeze freeze() throws VmException {
+    Switch.requireRunning(domain, state());
+    DomainFreeze freeze = new DomainFreeze(daemon.uri(), domain.name());
+    freeze.requireThawed();
+    return freeze;
+  }
+
+  @Override
+  public boolean thaw() throws VmException {
+    VmState state = state();
+    return state == VmState.OFF
+        || (state == VmState.RUNNING && new DomainFreeze(daemon.uri(), domain.name()).end());
   }
 
   private interface Order {

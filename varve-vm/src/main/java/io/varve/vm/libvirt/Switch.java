@@ -64,16 +64,22 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       throw new VmException(
           "'" + domain.name() + "' does not run", "Try again: its disks are free.");
     }
-    if (order.quiesce() && state != VmState.RUNNING) {
-      // Its agent would carry out the order later, and nobody would thaw the guest.
-      throw new VmException(
-          "'" + domain.name() + "' is paused: its guest cannot freeze its file systems",
-          "Resume it, or do not ask the guest to freeze.");
+    if (order.quiesce()) {
+      requireRunning(domain, state);
     }
     if (order.quiesce() && order.memory() != null) {
       throw new VmException(
           "libvirt does not keep the memory of a guest that is frozen",
           "Ask for one of the two: with its memory, a guest goes on where it was.");
+    }
+  }
+
+  static void requireRunning(Domain domain, VmState state) throws VmException {
+    if (state != VmState.RUNNING) {
+      // Its agent would carry out the order later, and nobody would thaw the guest.
+      throw new VmException(
+          "'" + domain.name() + "' is paused: its guest cannot freeze its file systems",
+          "Resume it, or do not ask the guest to freeze.");
     }
   }
 

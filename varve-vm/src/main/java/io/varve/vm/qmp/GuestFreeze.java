@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.VmException;
 import java.nio.file.Path;
@@ -16,7 +17,7 @@ import java.util.random.RandomGenerator;
 /// | freezes   | host flushes,   | thaws           |
 /// |           | disks switch    |                 |
 /// ```
-final class GuestFreeze {
+final class GuestFreeze implements Freeze {
   private static final String THAW = "guest-fsfreeze-thaw";
 
   private final Path socket;
@@ -52,7 +53,8 @@ final class GuestFreeze {
   }
 
   /// Freezes them and returns how many there are. [#end] must follow, whatever comes of it.
-  int begin() throws VmException {
+  @Override
+  public int begin() throws VmException {
     start = System.nanoTime();
     try {
       Answer answer = agent.ask("guest-fsfreeze-freeze", patience.frozen().dividedBy(2));
@@ -67,8 +69,8 @@ final class GuestFreeze {
     }
   }
 
-  /// How long the disks may still take to switch.
-  Duration left() {
+  @Override
+  public Duration left() {
     return until(patience.frozen().multipliedBy(3).dividedBy(4));
   }
 
@@ -78,7 +80,8 @@ final class GuestFreeze {
   }
 
   /// Thaws them. False if the agent did not answer; then it has the order in its pipe.
-  boolean end() {
+  @Override
+  public boolean end() {
     try (GuestAgent first = agent) {
       first.ask(THAW, until(patience.frozen()).dividedBy(2));
       return true;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
@@ -27,6 +28,9 @@ final class QmpVm implements RunningVm {
 
   /// A guest under load takes its time until it lets go of a disk.
   private static final Duration LONGEST_PARTING = Duration.ofSeconds(20);
+
+  /// Shorter than other programs wait for the monitor.
+  private static final Duration LONGEST_THAW = Duration.ofSeconds(2);
 
   private final Monitor monitor;
   private final RandomGenerator chance;
@@ -89,6 +93,21 @@ final class QmpVm implements RunningVm {
   @Override
   public void resume() throws VmException {
     monitor.ask("cont");
+  }
+
+  @Override
+  public Freeze freeze() throws VmException {
+    return guest();
+  }
+
+  @Override
+  public boolean thaw() throws VmException {
+    Path agent = AgentSocket.find(monitor).orElse(null);
+    if (agent == null) {
+      return true;
+    }
+    long number = chance.nextLong(1, 1L << 52);
+    return monitor.isRunning() && GuestFreeze.thaw(agent, number, LONGEST_THAW, LONGEST_THAW);
   }
 
   @Override

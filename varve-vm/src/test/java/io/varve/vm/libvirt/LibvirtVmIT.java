@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
@@ -110,6 +111,23 @@ class LibvirtVmIT {
       assertThatThrownBy(() -> vm.switchTo(layers, new SwitchOrder(true, null)))
           .hasMessageContaining("paused");
       daemon.virsh("resume", "shop").ok();
+    }
+  }
+
+  @Test
+  void freezesTheGuestForAnotherProgramsSwitch() throws Exception {
+    try (RunningVm vm = connect("shop")) {
+      Freeze freeze = vm.freeze();
+      assertThat(freeze.begin()).isEqualTo(2);
+      assertThatThrownBy(vm::freeze).as("frozen already").isInstanceOf(VmException.class);
+      assertThat(freeze.end()).isTrue();
+
+      vm.freeze().begin();
+      vm.pause();
+      assertThat(vm.thaw()).isFalse();
+      vm.resume();
+      assertThat(vm.thaw()).isTrue();
+      daemon.console("shop").awaitProgress();
     }
   }
 

@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
@@ -96,6 +97,11 @@ final class GuestHostImpl implements GuestHost {
   @Override
   public boolean isHad(String disk, Path socket) {
     return Problems.guard(() -> guests.isHad(disk, socket));
+  }
+
+  @Override
+  public List<String> thawLeft(Path socket) {
+    return Problems.guard(() -> FreezeNote.thawAllLeft(socket.resolveSibling(".")));
   }
 
   @Override

@@ -12,6 +12,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.vm.FreezeNote;
+import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
@@ -262,6 +264,9 @@ final class LiveGroup {
   }
 
   private void letGo(Runners runners, List<NewLayer> unused, boolean thaw) throws IOException {
+    if (thaw) {
+      thawServed(runners);
+    }
     boolean open = false;
     for (NewLayer layer : unused) {
       open |= LiveSwitch.isOpen(layer.file());
@@ -277,6 +282,19 @@ final class LiveGroup {
       if (open || !(e instanceof VmGoneException || e instanceof NotFoundException)) {
         throw busy(e);
       }
+    }
+  }
+
+  /// A guest cannot thaw before the server has its disk open. The server thaws it then.
+  private void thawServed(Runners runners) throws IOException {
+    GuestAddress served =
+        runners
+            .book()
+            .find(args.text("vm"))
+            .map(vm -> GuestAddress.parse(vm.address()))
+            .orElse(null);
+    if (served != null && diskNow(runners, args.text("device")) != null) {
+      FreezeNote.thawLeft(served);
     }
   }
 

@@ -53,9 +53,13 @@ public record GuestAddress(String server, String guest) {
     return new ServedGuest(this, VmLinks.connect(server + "#" + String.join(",", disks)));
   }
 
+  /// That of the server's API.
+  Path socket() {
+    return Path.of(server.substring(server.indexOf(':') + 1));
+  }
+
   private List<String> names(RunningVm vm) throws VmException {
-    Path socket = Path.of(server.substring(server.indexOf(':') + 1));
-    return served(vm, socket).stream().map(ServedDisk::name).toList();
+    return served(vm, socket()).stream().map(ServedDisk::name).toList();
   }
 
   /// Where the guest runs, its disks are in use, also before it has connected. The server opens

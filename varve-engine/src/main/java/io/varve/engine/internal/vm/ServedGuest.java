@@ -55,7 +55,9 @@ final class ServedGuest implements RunningVm {
 
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
-    return server.switchTo(layers, order);
+    return order.quiesce() && order.memory() == null
+        ? new FrozenSwitch(address, server, guest()).run(layers)
+        : server.switchTo(layers, order);
   }
 
   @Override

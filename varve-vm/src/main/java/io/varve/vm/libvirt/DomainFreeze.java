@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.vm.Freeze;
+import io.varve.engine.vm.VmException;
+import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtDomain;
+import io.varve.ffi.libvirt.LibvirtException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+
+/// Freezes and thaws the file systems of a domain's guest.
+///
+/// libvirt waits for the agent without end, and the agent waits for disks whose server may be gone.
+/// So each order has a thread and a connection of its own, and goes on when its caller gives up.
+final class DomainFreeze implements Freeze {
+  private static final Duration LONGEST_FREEZING = Duration.ofSeconds(10);
+  private static final Duration LONGEST_STEP = Duration.ofSeconds(5);
+
+  private interface Order {
+    int to(LibvirtDomain domain) throws LibvirtException;
+  }
+
+  private final String uri;
+  private final String name;
+  private CompletableFuture<Integer> last = CompletableFuture.completedFuture(0);
+
+  DomainFreeze(String uri, String name) {
+    this.uri = uri;
+    this.name = name;
+  }
+
+  /// An agent refuses to count file systems that another program has frozen.
+  void requireThawed() throws VmException {
+    ask(LibvirtDomain::fileSystems, "list", LONGEST_FREEZING);
+  }
+
+  @Override
+  public int begin() throws VmException {
+    return ask(LibvirtDomain::freeze, "flush and freeze", LONGEST_FREEZING);
+  }
+
+  @Override
+  public Duration left() {
+    return LONGEST_STEP;
+  }
+
+  @Override
+  public boolean end() {
+    try {
+      ask(LibvirtDomain::thaw, "thaw", LONGEST_STEP);
+      return true;
+    } catch (VmException e) {
+      // A domain without a channel for an agent has frozen nothing.
+      return e.getCause() instanceof LibvirtException refusal
+          && refusal.code() == LibvirtException.ARGUMENT_UNSUPPORTED;
+    }
+  }
+
+  /// Each order follows the last one: a thaw must not overtake a late freeze.
+  private int ask(Order order, String what, Duration longest) throws VmException {
+    last =
+        last.handleAsync(
+            (_, _) -> send(order), Thread.ofPlatform().daemon().name("libvirt")::start);
+    try {
+      return last.copy().orTimeout(longest.toMillis(), TimeUnit.MILLISECONDS).join();
+    } catch (CompletionException e) {
+      String failed = "the guest of '%s' did not %s its file systems".formatted(name, what);
+      if (e.getCause() instanceof LibvirtException refusal) {
+        throw new VmException(failed + ": " + refusal.getMessage(), Refusal.cure(refusal), refusal);
+      }
+      throw new VmException(
+          failed + " in time", "Try again when it writes less, or do not ask it to freeze.", e);
+    }
+  }
+
+  private int send(Order order) {
+    try (LibvirtConnection connection = LibvirtConnection.open(uri);
+        LibvirtDomain domain = connection.domain(name)) {
+      return order.to(domain);
+    } catch (LibvirtException e) {
+      throw new CompletionException(e);
+    }
+  }
+}
