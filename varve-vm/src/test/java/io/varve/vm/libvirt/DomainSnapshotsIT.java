@@ -18,14 +18,21 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /// Snapshots inside the images of a domain whose guest writes to two disks.
+///
+/// Tests that need the guest booted come first. The others end it, and leave one that boots.
 @Tag("interop")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DomainSnapshotsIT {
   private static final String BOOTS = "writing after ";
 
@@ -68,6 +75,7 @@ class DomainSnapshotsIT {
   }
 
   @Test
+  @Order(1)
   void aGuestGoesOnWhereItWas() throws Exception {
     try (RunningVm vm = connect()) {
       List<VmDisk> disks = vm.disks();
@@ -124,34 +132,32 @@ class DomainSnapshotsIT {
     daemon.virsh("setmaxmem", "shop", memory, "--config").ok();
     daemon.virsh("setmem", "shop", memory, "--config").ok();
     daemon.virsh("start", "shop").ok();
-    daemon.console("shop").awaitProgress();
   }
 
   /// libvirt goes on with an order whose sender was killed.
   @Test
+  @Order(2)
   void recoveryWaitsForARevertOnItsWay() throws Exception {
     try (RunningVm vm = connect()) {
       List<VmDisk> disks = vm.disks();
       vm.inside().takeWithMemory(disks, "ordered");
-      for (int millis : new int[] {200, 1000}) {
-        Thread order =
-            Thread.ofPlatform()
-                .start(() -> {
-                  try (RunningVm other = connect()) {
-                    other.inside().load(disks, "ordered");
-                  } catch (VmException e) {
-                    throw new IllegalStateException(e);
-                  }
-                });
-        TimeUnit.MILLISECONDS.sleep(millis);
-        boolean loaded = vm.inside().settle();
-        // What was not sent yet is carried out now: a sender that was killed sends nothing more.
-        order.join();
-        assertThat(vm.inside().settle()).isTrue();
-        assertThat(loaded || millis < 1000).isTrue();
-        assertThat(vm.state()).isEqualTo(VmState.RUNNING);
-        vm.inside().forget();
+      FutureTask<SwitchOutcome> order =
+          new FutureTask<>(() -> {
+            try (RunningVm other = connect()) {
+              return other.inside().load(disks, "ordered");
+            }
+          });
+      Thread.ofPlatform().start(order);
+      // From then on the sender only waits, which to libvirt is as if it had been killed.
+      while (!order.isDone() && vm.state() == VmState.RUNNING) {
+        TimeUnit.MILLISECONDS.sleep(5);
       }
+
+      assertThat(vm.inside().settle()).isTrue();
+
+      assertThat(vm.state()).isEqualTo(VmState.RUNNING);
+      assertThat(order.get().memory()).isTrue();
+      vm.inside().forget();
       daemon.console("shop").awaitProgress();
     }
   }
@@ -176,7 +182,6 @@ class DomainSnapshotsIT {
       vm.inside().giveBack(List.of(back(disks.get(0))));
       assertThat(vm.state()).isEqualTo(VmState.OFF);
       daemon.virsh("start", "shop").ok();
-      daemon.console("shop").awaitProgress();
     }
   }
 
