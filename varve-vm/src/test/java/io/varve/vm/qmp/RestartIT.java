@@ -29,7 +29,7 @@ class RestartIT {
   void onlyAGuestWithOtherContentsIsReset() throws IOException {
     TestLayers layers = new TestLayers(folder);
     GuestSetup setup = GuestSetup.on(layers.first(), layers.first()).withMonitors(2);
-    try (QemuGuest guest = QemuGuest.boot(setup)) {
+    try (QemuGuest guest = QemuGuest.start(setup)) {
       List<Path> state;
       try (RunningVm vm = connect(guest.monitor(0))) {
         state = files(vm);
@@ -59,7 +59,7 @@ class RestartIT {
           try (RunningVm vm = connect(guest.monitor(0))) {
             if (files(vm).equals(before)) {
               vm.recover(next, false);
-              assertThat(isReset(listener)).as("after %d orders", orders).isFalse();
+              assertThat(isReset(listener, Duration.ZERO)).as("after %d orders", orders).isFalse();
               unchanged++;
             } else {
               if (!whole) {
@@ -67,7 +67,9 @@ class RestartIT {
                 vm.recover(List.of(), false);
                 begun++;
               }
-              assertThat(isReset(listener)).as("after %d orders", orders).isTrue();
+              assertThat(isReset(listener, Duration.ofMinutes(1)))
+                  .as("after %d orders", orders)
+                  .isTrue();
               assertThat(files(vm)).isEqualTo(next.stream().map(NewLayer::file).toList());
             }
           }
@@ -87,13 +89,15 @@ class RestartIT {
     return vm.disks().stream().map(VmDisk::file).toList();
   }
 
-  private static boolean isReset(Monitor listener) {
-    boolean reset = false;
-    for (Answer event = listener.event(Duration.ofMillis(100));
-        event != null;
-        event = listener.event(Duration.ZERO)) {
-      reset |= event.textOrNone("event").equals("RESET");
+  private static boolean isReset(Monitor listener, Duration longest) throws VmException {
+    // QEMU resets between two turns of its main loop, and each answer takes a turn.
+    listener.isRunning();
+    listener.isRunning();
+    for (Answer event = listener.event(longest); event != null; event = listener.event(longest)) {
+      if (event.textOrNone("event").equals("RESET")) {
+        return true;
+      }
     }
-    return reset;
+    return false;
   }
 }
