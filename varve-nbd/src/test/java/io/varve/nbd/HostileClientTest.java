@@ -36,15 +36,17 @@ class HostileClientTest {
 
   @BeforeEach
   void serves() throws IOException {
+    serve(Duration.ofMinutes(1));
+  }
+
+  private void serve(Duration handshake) throws IOException {
     Path image = folder.resolve("disk.raw");
     try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
       file.setLength(SIZE);
     }
     served =
         ServedDisk.of(
-            image,
-            LayerFormat.RAW,
-            options -> options.withConnections(4).withHandshake(Duration.ofMillis(500)));
+            image, LayerFormat.RAW, options -> options.withConnections(4).withHandshake(handshake));
   }
 
   @AfterEach
@@ -61,6 +63,8 @@ class HostileClientTest {
 
   @Test
   void aClientThatNeverChoosesADiskIsLetGo() throws IOException {
+    served.close();
+    serve(Duration.ofSeconds(1));
     try (RawPeer silent = RawPeer.connected(served.socket);
         RawPeer slow = RawPeer.greeted(served.socket)) {
       silent.receive(Greeting.LENGTH);

@@ -20,6 +20,9 @@ class DaemonTest {
   private static final Daemon.Patience SHORT =
       new Daemon.Patience(Duration.ofMillis(100), Duration.ofMillis(300));
 
+  /// Enough to start a thread on a busy host.
+  private static final Duration SIGN = Duration.ofSeconds(1);
+
   private final CountDownLatch end = new CountDownLatch(1);
 
   @AfterEach
@@ -48,22 +51,21 @@ class DaemonTest {
 
   @Test
   void aDaemonThatIsBusyIsWaitedFor() throws Exception {
-    Daemon daemon = new Daemon("qemu:///system", SHORT, () -> true);
-    Daemon.Call<String> slow =
+    Daemon.Call<Boolean> sign =
         () -> {
-          try {
-            return end.await(250, TimeUnit.MILLISECONDS) ? "early" : "late";
-          } catch (InterruptedException e) {
-            throw new IllegalStateException(e);
-          }
+          end.countDown();
+          return true;
         };
+    Daemon daemon =
+        new Daemon("qemu:///system", new Daemon.Patience(SIGN, Duration.ofMinutes(1)), sign);
 
-    assertThat(daemon.answer(slow)).isEqualTo("late");
+    assertThat(daemon.answer(this::hang)).isTrue();
   }
 
   @Test
   void anOrderThatNeverEndsIsGivenUpAlthoughTheDaemonAnswers() {
-    Daemon daemon = new Daemon("qemu:///system", SHORT, () -> true);
+    Daemon daemon =
+        new Daemon("qemu:///system", new Daemon.Patience(SIGN, Duration.ZERO), () -> true);
 
     assertThatThrownBy(() -> daemon.answer(this::hang))
         .isInstanceOf(NoAnswerException.class)
@@ -72,7 +74,7 @@ class DaemonTest {
 
   @Test
   void aRefusalComesBackAsItIs() {
-    Daemon daemon = new Daemon("qemu:///system", SHORT, () -> true);
+    Daemon daemon = new Daemon("qemu:///system", Daemon.Patience.USUAL, () -> true);
 
     assertThatThrownBy(() ->
             daemon.answer(() -> {

@@ -17,13 +17,19 @@ import org.junit.jupiter.api.io.TempDir;
 
 class GuestFreezeTest {
   private static final Duration LONG = Duration.ofSeconds(30);
-  private static final Duration FROZEN = Duration.ofMillis(800);
-  private static final Patience PATIENCE = new Patience(LONG, LONG, LONG, FROZEN, LONG);
+
+  /// For tests that wait until the time is over.
+  private static final Duration SHORT = Duration.ofSeconds(2);
 
   @TempDir Path folder;
 
   private static GuestFreeze freeze(ScriptedServer server) throws VmException {
-    return new GuestFreeze(server.path(), PATIENCE, new Random(1));
+    return freeze(server, LONG);
+  }
+
+  private static GuestFreeze freeze(ScriptedServer server, Duration frozen) throws VmException {
+    return new GuestFreeze(
+        server.path(), new Patience(LONG, LONG, LONG, frozen, LONG), new Random(1));
   }
 
   /// Answers as an agent does to everything but the commands that contain `deaf`.
@@ -59,7 +65,7 @@ class GuestFreezeTest {
   @Test
   void aGuestThatDoesNotFreezeInTimeIsThawed() throws Exception {
     try (ScriptedServer server = new ScriptedServer(folder, peer -> obey(peer, "freeze-freeze"))) {
-      GuestFreeze guest = freeze(server);
+      GuestFreeze guest = freeze(server, SHORT);
       long start = System.nanoTime();
       assertThatThrownBy(guest::begin)
           .isInstanceOf(VmException.class)
@@ -74,7 +80,7 @@ class GuestFreezeTest {
   @Test
   void aThawWithoutAnswerIsSentAgainOverAnotherConnection() throws Exception {
     try (ScriptedServer server = new ScriptedServer(folder, peer -> obey(peer, "thaw"))) {
-      GuestFreeze guest = freeze(server);
+      GuestFreeze guest = freeze(server, SHORT);
       guest.begin();
       long start = System.nanoTime();
       assertThat(guest.end()).isFalse();

@@ -20,11 +20,11 @@ class MigrationTest {
   @TempDir Path folder;
 
   /// QEMU is in one state until it was asked for longer than a memory file is waited for.
-  private void awaitPages(String first) throws Exception {
+  private void awaitPages(String first, Duration time) throws Exception {
     ScriptedServer.Script script =
         peer -> {
           String id = peer.greet();
-          long end = System.nanoTime() + 3 * SHORT.toNanos();
+          long end = System.nanoTime() + time.toNanos();
           while (!id.equals("none")) {
             boolean begins = System.nanoTime() < end;
             peer.say(
@@ -45,12 +45,12 @@ class MigrationTest {
 
   @Test
   void aLargeVmTakesLongToBegin() throws Exception {
-    awaitPages("setup");
+    awaitPages("setup", SHORT.multipliedBy(3));
   }
 
   @Test
   void aFileThatDoesNotGrowIsGivenUp() {
-    assertThatThrownBy(() -> awaitPages("active"))
+    assertThatThrownBy(() -> awaitPages("active", LONG))
         .isInstanceOf(VmException.class)
         .hasMessageContaining("nothing was written");
   }
