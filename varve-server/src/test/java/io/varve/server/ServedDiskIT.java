@@ -59,7 +59,7 @@ class ServedDiskIT {
   }
 
   @Test
-  void whatSnapshotsLeaveIsMergedBeneathAClient() throws IOException {
+  void whatSnapshotsLeaveIsMergedBeneathAClient() throws Exception {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
         NbdShell client = new NbdShell(bed.uri("p/a"))) {
       for (int i = 1; i <= 6; i++) {
@@ -73,9 +73,21 @@ class ServedDiskIT {
       for (int i = 1; i <= 6; i++) {
         client.run("read -P %d %dk 64k".formatted(i, 64 * i));
       }
-      assertThat(bed.verbs.disks().show(at("a")).depth()).isEqualTo(3);
-      assertThat(bed.openLayers()).isEqualTo(3);
+      awaitLayers(bed, 3);
     }
+  }
+
+  /// The server runs jobs too, and another program does not wait for one that the server has.
+  private static void awaitLayers(ServerBed bed, int layers) throws Exception {
+    for (int i = 0; i < 600 && Math.max(depth(bed), bed.openLayers()) > layers; i++) {
+      Thread.sleep(100);
+    }
+    assertThat(depth(bed)).isEqualTo(layers);
+    assertThat(bed.openLayers()).isEqualTo(layers);
+  }
+
+  private static int depth(ServerBed bed) {
+    return bed.verbs.disks().show(at("a")).depth();
   }
 
   @Test
@@ -91,10 +103,7 @@ class ServedDiskIT {
         }
       }
       bed.verbs.snapshots().delete(gone);
-      for (int i = 0; i < 300 && bed.openLayers() > 3; i++) {
-        Thread.sleep(100);
-      }
-      assertThat(bed.openLayers()).isEqualTo(3);
+      awaitLayers(bed, 3);
       for (int i = 1; i <= 40; i++) {
         client.run("read -P %d %dk 64k".formatted(i, 64 * i));
       }
@@ -147,10 +156,13 @@ class ServedDiskIT {
       client.run("write -P 1 0 64k");
       bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
       bed.verbs.snapshots().delete(at("a@s"));
-      Thread.sleep(2500);
       Path books = folder.resolve("pool/varve-books");
-      FileTime before = Files.getLastModifiedTime(books);
-      Thread.sleep(2500);
+      // The server looks every two seconds. Its first try writes, and may be late.
+      FileTime before = null;
+      for (int i = 0; i < 6 && !Files.getLastModifiedTime(books).equals(before); i++) {
+        before = Files.getLastModifiedTime(books);
+        Thread.sleep(2500);
+      }
       assertThat(Files.getLastModifiedTime(books)).isEqualTo(before);
     }
   }
