@@ -43,9 +43,9 @@ class OtherUsersIT {
       };
       assertThat(ToolRun.of(List.of(ask)).ok().out()).isEqualTo("[]");
       assertThat(as("nogroup", "test", "-w", socket.toString()).exit()).isZero();
-      // 52: the server sent nothing; 56: it closed the connection; 7: it closed it at once.
+      // The server closes while curl connects (7), sends (55) or waits for the answer (52, 56).
       ToolRun refused = as("nogroup", ask);
-      assertThat(refused.exit()).isIn(7, 52, 56);
+      assertThat(refused.exit()).isIn(7, 52, 55, 56);
       assertThat(refused.out()).isEmpty();
     }
   }
