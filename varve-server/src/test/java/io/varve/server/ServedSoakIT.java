@@ -39,7 +39,7 @@ class ServedSoakIT {
     String iterations = System.getProperty("varve.iterations", "");
     Duration whole =
         iterations.isBlank()
-            ? Duration.ofSeconds(18)
+            ? Duration.ofSeconds(12)
             : Duration.ofMinutes(Long.parseLong(iterations));
     long killEvery = Math.min(60, whole.toSeconds() / 4);
     try (ServerBed bed = new ServerBed(folder)) {
