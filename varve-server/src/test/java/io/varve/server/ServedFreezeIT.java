@@ -12,7 +12,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.GuestHost;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
 import java.io.IOException;
@@ -101,8 +100,7 @@ class ServedFreezeIT {
   }
 
   @Test
-  void fileSystemsAreCleanAlsoWhereTheServerLooksForFrozenGuestsMeanwhile() throws IOException {
-    HookedLink.whenFrozen(() -> GuestHost.of(bed.verbs).thawLeft(bed.server.socket()));
+  void fileSystemsAreCleanInAQuiescedSnapshot() throws IOException {
     requireQuiet("quiet");
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.Pause;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
@@ -14,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -29,6 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// write to its disks in order to thaw.
 public final class FreezeNote implements Closeable {
   private static final String SUFFIX = ".frozen";
+  private static final Duration BETWEEN_ATTEMPTS = Duration.ofMillis(50);
+  private static final int ATTEMPTS = 120;
 
   private final Path file;
   private final Fd fd;
@@ -43,14 +47,19 @@ public final class FreezeNote implements Closeable {
     return vm.socket().resolveSibling(name + SUFFIX);
   }
 
-  /// Null if another program is at work on the guest.
+  /// Waits for a server that is thawing the guest. Null if another program keeps the lock.
   static @Nullable FreezeNote take(GuestAddress vm) throws IOException {
     Path file = file(vm);
     if (Files.notExists(file)) {
       Ownership server = Ownership.of(vm.socket());
       server.giveTo(Files.createFile(file));
     }
-    return take(file);
+    FreezeNote note = take(file);
+    for (int i = 0; note == null && i < ATTEMPTS; i++) {
+      Pause.REAL.pause(BETWEEN_ATTEMPTS);
+      note = take(file);
+    }
+    return note;
   }
 
   private static @Nullable FreezeNote take(Path file) throws IOException {
@@ -102,21 +111,36 @@ public final class FreezeNote implements Closeable {
     }
   }
 
+  /// Takes the monitor before the lock, as a snapshot does.
   private static boolean thawLeft(Path file, String guest) throws IOException {
-    try (FreezeNote note = take(file)) {
-      if (note == null || !note.isSet() || !thaw(guest)) {
+    if (!isLeft(file)) {
+      return false;
+    }
+    try (RunningVm vm = reach(guest);
+        FreezeNote note = take(file)) {
+      if (note == null || !note.isSet() || (vm != null && !vm.thaw())) {
         return false;
       }
       note.clear();
       return true;
+    } catch (VmException _) {
+      // The note stays for the server's next look.
+      return false;
     }
   }
 
-  private static boolean thaw(String guest) {
-    try (RunningVm vm = VmLinks.connect(guest)) {
-      return vm.thaw();
-    } catch (VmException e) {
-      return e instanceof VmGoneException;
+  private static boolean isLeft(Path file) throws IOException {
+    try (FreezeNote note = take(file)) {
+      return note != null && note.isSet();
+    }
+  }
+
+  /// Null if the VM has ended.
+  private static @Nullable RunningVm reach(String guest) throws VmException {
+    try {
+      return VmLinks.connect(guest);
+    } catch (VmGoneException _) {
+      return null;
     }
   }
 
