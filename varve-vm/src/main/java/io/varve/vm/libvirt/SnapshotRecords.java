@@ -31,7 +31,11 @@ record SnapshotRecords(Domain domain) {
   void with(String name, VmState state, Order order) throws LibvirtException {
     if (!find(name, order)) {
       domain.calls().snapshot(text(name, state), LibvirtDomain.SNAPSHOT_REDEFINE);
-      find(name, order);
+      if (!find(name, order)) {
+        throw new LibvirtException(
+            LibvirtException.OPERATION_INVALID,
+            "another program deleted libvirt's record of snapshot '%s'; try again".formatted(name));
+      }
     }
   }
 
