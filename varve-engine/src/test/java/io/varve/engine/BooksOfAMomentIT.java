@@ -18,6 +18,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
+import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -45,7 +46,9 @@ import org.junit.jupiter.api.io.TempDir;
 final class BooksOfAMomentIT {
   private static final Duration DAY = Duration.ofDays(1);
 
-  @TempDir Path root;
+  @TempDir(factory = MemoryFolder.class)
+  Path root;
+
   private final AtomicInteger runs = new AtomicInteger();
 
   /// Else only chains are tried with all that may have become of them.

@@ -22,6 +22,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
+import io.varve.testkit.MemoryFolder;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -49,7 +50,9 @@ final class RecoveryIT {
   private static final int MOST_STEPS = 64;
 
   private final AtomicInteger runs = new AtomicInteger();
-  @TempDir Path root;
+
+  @TempDir(factory = MemoryFolder.class)
+  Path root;
 
   /// A crash: the engine must not get to clean up.
   private static final class Crash extends Error {

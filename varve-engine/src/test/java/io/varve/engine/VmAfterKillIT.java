@@ -22,6 +22,7 @@ import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
+import io.varve.testkit.MemoryFolder;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -59,7 +60,9 @@ final class VmAfterKillIT {
   private static final int LATER = 20;
   private static final int ZEROED = 3;
 
-  @TempDir Path root;
+  @TempDir(factory = MemoryFolder.class)
+  Path root;
+
   private final AtomicInteger runs = new AtomicInteger();
 
   /// @param deletes snapshots and disks that the verb may take away

@@ -23,6 +23,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import io.varve.testkit.Stamp;

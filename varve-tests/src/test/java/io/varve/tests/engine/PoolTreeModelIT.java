@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.engine;
 
+import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;

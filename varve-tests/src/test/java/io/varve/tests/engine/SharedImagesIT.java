@@ -7,6 +7,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
+import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;

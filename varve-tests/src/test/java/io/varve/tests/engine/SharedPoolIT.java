@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.SeededTest;
 import io.varve.tests.engine.SharedTroubles.Cure;
 import java.io.IOException;

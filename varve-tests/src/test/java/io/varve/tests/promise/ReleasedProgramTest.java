@@ -3,8 +3,8 @@ package io.varve.tests.promise;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.MemoryFolder;
 import io.varve.tests.Checkout;
-import io.varve.tests.engine.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.tests.engine;
+package io.varve.testkit;
 
 import java.io.IOException;
 import java.nio.file.Files;
