@@ -17,6 +17,7 @@
   <properties>
     <varve.lint.off>,-restricted</varve.lint.off>
     <varve.native>io.varve.ffi</varve.native>
+    <varve.test.args/>
   </properties>
 
   <dependencies>

@@ -16,6 +16,7 @@
 
   <properties>
     <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
+    <varve.test.args/>
   </properties>
 
   <dependencies>

@@ -14,6 +14,10 @@
   <name>varve-tests</name>
   <description>Tests across modules: the rules of the architecture, models, crashes, interop, end to end.</description>
 
+  <properties>
+    <varve.test.args/>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.varve</groupId>
