@@ -51,7 +51,7 @@ final class NoteFile implements Closeable {
   private final int[] allocated = new int[2];
 
   /// How often the halves have changed places.
-  private long turns;
+  private volatile long turns;
 
   /// The other half waits for a flush.
   private boolean waiting;
@@ -113,14 +113,18 @@ final class NoteFile implements Closeable {
     memory.putLong(ALIVE, millis);
   }
 
-  /// False if there is no room before the next flush.
-  synchronized boolean add(Note note) {
-    if (!hasRoom()) {
-      if (waiting) {
-        return false;
-      }
+  /// Refuses a note from before the last turn: it may be outdated, and would outlive the flush.
+  ///
+  /// @param seen [#turns] before the caller looked into the index
+  /// @return false if the halves have turned since, or else if a flush has to make room
+  synchronized boolean add(Note note, long seen) {
+    boolean room = hasRoom();
+    if (!room && !waiting) {
       turn();
       due = true;
+    }
+    if (!room || seen != turns) {
+      return false;
     }
     int half = half();
     int at = at(ROOM, half, used++);
@@ -164,7 +168,7 @@ final class NoteFile implements Closeable {
   }
 
   /// All notes made so far go with the flush of any higher turn.
-  synchronized long turns() {
+  long turns() {
     return turns;
   }
 

@@ -142,15 +142,14 @@ final class UnflushedWrites implements Closeable {
   private void note(long offset, long length, boolean withData) throws IOException {
     long end = offset + length;
     for (long at = offset; at < end; ) {
+      long turns = notes.turns();
       ChainExtent extent = disk.where(GuestOffset.of(at), end - at);
-      if (extent.readsAsZero()) {
-        // Zeros may come from beneath: they are noted of the newest layer.
-        note(new Note(at, extent.length(), -1, number(disk.top())));
-      } else if (withData) {
-        Layer layer = Objects.requireNonNull(extent.layer());
-        note(new Note(at, extent.length(), extent.hostOffset(), number(layer)));
+      boolean needed = withData || extent.readsAsZero();
+      if (!needed || notes.add(noteOf(extent), turns)) {
+        at = extent.end();
+      } else if (turns == notes.turns()) {
+        flush();
       }
-      at = extent.end();
     }
     lives();
     if (notes.isDue() && !behind.getAndSet(true)) {
@@ -158,10 +157,12 @@ final class UnflushedWrites implements Closeable {
     }
   }
 
-  private void note(Note note) throws IOException {
-    while (!notes.add(note)) {
-      flush();
-    }
+  /// Zeros may come from beneath: they are noted of the newest layer.
+  private Note noteOf(ChainExtent extent) throws IOException {
+    boolean zero = extent.readsAsZero();
+    Layer layer = zero ? disk.top() : Objects.requireNonNull(extent.layer());
+    return new Note(
+        extent.start(), extent.length(), zero ? -1 : extent.hostOffset(), number(layer));
   }
 
   private void flushBehind() {

@@ -35,7 +35,7 @@ class NoteFileTest {
         if (kind == 0) {
           for (int i = random.nextInt(300); i > 0; i--) {
             Note note = new Note(made.size(), random.nextLong(NoteFile.MOST_BYTES / 200), 7, step);
-            if (notes.add(note)) {
+            if (notes.add(note, notes.turns())) {
               made.add(note);
             }
           }
@@ -59,12 +59,28 @@ class NoteFileTest {
   void twoFullHalvesTakeNoMoreBeforeAFlush() throws IOException {
     Note large = new Note(0, NoteFile.MOST_BYTES, 0, 0);
     try (NoteFile notes = NoteFile.create(folder.resolve("notes"))) {
-      assertThat(List.of(notes.add(large), notes.add(large), notes.add(large)))
-          .containsExactly(true, true, false);
+      assertThat(
+              List.of(
+                  notes.add(large, 0),
+                  notes.add(large, 0),
+                  notes.add(large, 1),
+                  notes.add(large, 1)))
+          .containsExactly(true, false, true, false);
+      assertThat(notes.turns()).isEqualTo(1);
 
       notes.flushed(notes.turn());
 
-      assertThat(notes.add(large)).isTrue();
+      assertThat(List.of(notes.add(large, 1), notes.add(large, 2))).containsExactly(false, true);
+    }
+  }
+
+  @Test
+  void aNoteFromBeforeAFlushIsRefused() throws IOException {
+    try (NoteFile notes = NoteFile.create(folder.resolve("notes"))) {
+      long seen = notes.turns();
+      notes.flushed(notes.turn());
+
+      assertThat(notes.add(new Note(0, 512, -1, 0), seen)).isFalse();
     }
   }
 
