@@ -126,7 +126,7 @@ class AttachVmIT {
       assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
           .contains("VM web has p/shop from the server, as vdb: its guest can use it");
       assertThat(bed.virsh("dumpxml", "web", "--inactive")).contains("nbd.sock");
-      awaitDisk(bed, "vdb");
+      awaitDisk("vdb");
 
       bed.virsh("suspend", "web");
       assertThat(bed.refused("detach", "shop", "--vm", "web", "--live")).contains("is paused");
@@ -151,10 +151,11 @@ class AttachVmIT {
     }
   }
 
-  private static void awaitDisk(Bed bed, String device) throws IOException {
+  private static void awaitDisk(String device) throws IOException {
     String disks = "";
-    for (int tries = 0; tries < 100 && !disks.contains("/dev/" + device); tries++) {
-      disks = bed.virsh("qemu-agent-command", "web", "{\"execute\":\"guest-get-disks\"}");
+    for (int tries = 0; tries < 1000 && !disks.contains("/dev/" + device); tries++) {
+      // The agent may start later than the guest writes.
+      disks = daemon.virsh("qemu-agent-command", "web", "{\"execute\":\"guest-get-disks\"}").out();
     }
     assertThat(disks).contains("/dev/" + device);
   }
