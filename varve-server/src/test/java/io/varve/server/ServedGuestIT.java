@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A guest writes numbers to a served disk, while snapshots and clones come and go, layers are
@@ -92,9 +93,10 @@ class ServedGuestIT {
     return at(clone.snapshot());
   }
 
-  /// The way that the guide tells: the server takes the disk from a VM that is paused, and gives it
-  /// back with another content. Its guest starts anew from that.
+  /// A revert by hand: the server takes the disk from a VM that is paused, and gives it back with
+  /// another content. Its guest starts anew from that.
   @Test
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void aPausedVmStartsAnewFromASnapshot() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", 64 << 20);
         QemuGuest guest = QemuGuest.boot(setup(bed.sockets.resolve("nbd.sock"), "a"))) {

@@ -279,7 +279,7 @@ class LibvirtVmIT {
   @Test
   void aDaemonThatHangsHoldsNobody() throws Exception {
     LibvirtLink link =
-        new LibvirtLink(new Daemon.Patience(Duration.ofSeconds(5), Duration.ofMinutes(1)));
+        new LibvirtLink(new Daemon.Patience(Duration.ofSeconds(2), Duration.ofMinutes(1)));
     try (RunningVm vm = link.connect(daemon.uri() + "#shop")) {
       daemon.hang(true);
       assertThatThrownBy(vm::state)
@@ -289,7 +289,7 @@ class LibvirtVmIT {
           .isInstanceOf(VmException.class);
       // Its other VMs need not be waited for as well.
       assertTimeout(
-          Duration.ofSeconds(4),
+          Duration.ofSeconds(3),
           () ->
               assertThatThrownBy(() -> link.connect(daemon.uri() + "#other"))
                   .isInstanceOf(VmException.class));

@@ -3,6 +3,7 @@ package io.varve.vm.qmp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -208,6 +209,7 @@ class MemoryIT {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aGuestIsResetToAnEarlierState(boolean atOnce) throws IOException {
+    assumeTrue(atOnce || !System.getProperty("varve.iterations", "").isBlank(), "one more boot");
     guest.awaitProgress();
     try (RunningVm vm = connect()) {
       Path[] state = files(vm);
