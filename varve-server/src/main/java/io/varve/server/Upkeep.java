@@ -44,8 +44,8 @@ final class Upkeep {
     each(
         JOBS,
         () -> {
-          reverts.finishLeft(options.log());
-          disks.keepPlaces();
+          attempt(() -> reverts.finishLeft(options.log()));
+          attempt(disks::keepPlaces);
           reverts.thawLeft(options.log());
         });
   }

@@ -9,6 +9,7 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;
+import io.varve.image.threads.Together;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /// A file beside the server's sockets, which holds the address of a guest while that may be frozen.
@@ -92,15 +94,20 @@ public final class FreezeNote implements Closeable {
   ///
   /// @param folder of the server's sockets
   public static List<String> thawAllLeft(Path folder) throws IOException {
-    List<String> thawed = new ArrayList<>();
+    List<String> thawed = new CopyOnWriteArrayList<>();
+    List<Path> notes = new ArrayList<>();
     try (var files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
-      for (Path file : files) {
-        String guest = Files.readString(file);
-        if (!guest.isEmpty() && thawLeft(file, guest)) {
-          thawed.add(guest);
-        }
-      }
+      files.forEach(notes::add);
     }
+    // No guest waits for another one that fails, or does not answer.
+    Together.each(
+        notes,
+        file -> {
+          String guest = Files.readString(file);
+          if (!guest.isEmpty() && thawLeft(file, guest)) {
+            thawed.add(guest);
+          }
+        });
     return thawed;
   }
 
