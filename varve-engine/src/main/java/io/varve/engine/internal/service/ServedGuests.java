@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
@@ -145,7 +146,10 @@ final class ServedGuests {
     for (VmBook.Entry each : parts.runners().book().all()) {
       GuestAddress own = GuestAddress.parse(each.address());
       String guest = own == null ? each.address() : own.guest();
-      if (!OwnServer.is(guest) && has(guest, List.of(disk), socket)) {
+      boolean seen = each.lastSeen().stream().anyMatch(last -> last.address().equals(disk));
+      // A snapshot may have its monitor just now.
+      if (!OwnServer.is(guest)
+          && (has(guest, List.of(disk), socket) || (seen && Call.silent(guest) != null))) {
         return true;
       }
     }
