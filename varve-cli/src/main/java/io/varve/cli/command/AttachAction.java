@@ -2,8 +2,10 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.serve.DiskHost;
 import io.varve.server.client.RunningServer;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -70,7 +72,10 @@ final class AttachAction extends Action {
     }
     if (live) {
       DiskHost.Given given = server.give(session.varve(), vm, export.disk());
-      session.answer(
+      answer(
+          session,
+          vm,
+          export,
           shape
               .with("vm", vm)
               .with("device", given.device())
@@ -80,9 +85,30 @@ final class AttachAction extends Action {
       return;
     }
     RunningServer.Defined defined = server.define(session.varve(), vm, export.disk(), true);
-    session.answer(
+    answer(
+        session,
+        vm,
+        export,
         shape.with("vm", vm).with("device", defined.device()),
         AttachText.defined(vm, export.disk(), defined));
+  }
+
+  private static void answer(
+      Session session,
+      String vm,
+      RunningServer.Export export,
+      Shapes.Shape shape,
+      List<String> lines) {
+    boolean waits =
+        DiskHost.of(session.varve())
+            .waits(vm, DiskAddress.parse(export.disk()), Path.of(export.socket()));
+    session.answer(shape.with("reconnects", waits), lines);
+    if (!waits) {
+      session.note(
+          "! this libvirt drops <reconnect>: the guest gets disk errors if the server ends.");
+      session.note(
+          "  Shut the VM down before a restart of the server, or use libvirt 9.2 or newer.");
+    }
   }
 
   /// For both ways.
