@@ -21,6 +21,8 @@ final class Upkeep {
   private final RunningVerbs verbs;
   private final ServeOptions options;
   private final Thread jobs = Thread.ofPlatform().daemon().name("jobs").unstarted(this::runJobs);
+  private final Thread guests =
+      Thread.ofPlatform().daemon().name("guests").unstarted(this::seeToGuests);
 
   private Upkeep(
       ServedDisks disks, GuestReverts reverts, RunningVerbs verbs, ServeOptions options) {
@@ -34,7 +36,7 @@ final class Upkeep {
       ServedDisks disks, GuestReverts reverts, RunningVerbs verbs, ServeOptions options) {
     Upkeep upkeep = new Upkeep(disks, reverts, verbs, options);
     Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::lives));
-    Thread.ofPlatform().daemon().name("guests").start(upkeep::seeToGuests);
+    upkeep.guests.start();
     upkeep.jobs.start();
     return upkeep;
   }
@@ -87,6 +89,8 @@ final class Upkeep {
     ending.countDown();
     try {
       jobs.join();
+      // A monitor that hangs must not keep the server from flushing.
+      guests.join(JOBS.toMillis());
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
