@@ -5,13 +5,12 @@ import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmLink;
-import io.varve.vm.libvirt.LibvirtLink;
-import io.varve.vm.qmp.QmpLink;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceLoader;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.function.Executable;
 
@@ -41,7 +40,12 @@ public final class HookedLink implements VmLink {
 
   @Override
   public RunningVm connect(String where) throws VmException {
-    VmLink link = where.startsWith("qmp:") ? new QmpLink() : new LibvirtLink();
+    VmLink link =
+        ServiceLoader.load(VmLink.class).stream()
+            .map(ServiceLoader.Provider::get)
+            .filter(each -> where.startsWith(each.scheme() + ":"))
+            .findFirst()
+            .orElseThrow();
     return hooked(RunningVm.class, link.connect(where.substring(where.indexOf(':') + 1)));
   }
 
