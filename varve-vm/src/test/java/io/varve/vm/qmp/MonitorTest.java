@@ -27,7 +27,8 @@ class MonitorTest {
   private static final Duration LONG = Duration.ofSeconds(30);
 
   /// Only the answers are short of time. The first one is needed to connect.
-  private static final Patience HASTY = new Patience(LONG, Duration.ofSeconds(2), LONG, LONG, LONG);
+  private static final Patience HASTY =
+      new Patience(Duration.ofSeconds(5), Duration.ofSeconds(2), LONG, LONG, LONG);
 
   private static final Patience CALM = new Patience(LONG, LONG, LONG, LONG, LONG);
 
