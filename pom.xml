@@ -64,7 +64,7 @@
     <!-- The modules that may call native code in the tests of a module. -->
     <varve.native>ALL-UNNAMED</varve.native>
     <!-- Further JVM arguments of the tests of a module. The second compiler takes more time from most
-         tests than it gives back. Modules whose threads share a disk keep it, as the server does. -->
+         tests than it gives back. Modules with long loops or racing threads keep it. -->
     <varve.test.args>-XX:TieredStopAtLevel=1</varve.test.args>
     <!-- JVMs that share the test classes of a module: many tests wait for a disk or for a process. -->
     <varve.forks>2</varve.forks>

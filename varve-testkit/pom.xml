@@ -14,6 +14,10 @@
   <name>varve-testkit</name>
   <description>What tests need: reference disk, storage that crashes and fails, seeds, real-tool runners.</description>
 
+  <properties>
+    <varve.test.args/>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.varve</groupId>
