@@ -2,10 +2,8 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import io.varve.engine.DiskAddress;
 import io.varve.engine.serve.DiskHost;
 import io.varve.server.client.RunningServer;
-import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -72,10 +70,7 @@ final class AttachAction extends Action {
     }
     if (live) {
       DiskHost.Given given = server.give(session.varve(), vm, export.disk());
-      answer(
-          session,
-          vm,
-          export,
+      session.answer(
           shape
               .with("vm", vm)
               .with("device", given.device())
@@ -85,30 +80,9 @@ final class AttachAction extends Action {
       return;
     }
     RunningServer.Defined defined = server.define(session.varve(), vm, export.disk(), true);
-    answer(
-        session,
-        vm,
-        export,
+    session.answer(
         shape.with("vm", vm).with("device", defined.device()),
         AttachText.defined(vm, export.disk(), defined));
-  }
-
-  private static void answer(
-      Session session,
-      String vm,
-      RunningServer.Export export,
-      Shapes.Shape shape,
-      List<String> lines) {
-    boolean waits =
-        DiskHost.of(session.varve())
-            .waits(vm, DiskAddress.parse(export.disk()), Path.of(export.socket()));
-    session.answer(shape.with("reconnects", waits), lines);
-    if (!waits) {
-      session.note(
-          "! this libvirt drops <reconnect>: the guest gets disk errors if the server ends.");
-      session.note(
-          "  Shut the VM down before a restart of the server, or use libvirt 9.2 or newer.");
-    }
   }
 
   /// For both ways.

@@ -89,10 +89,8 @@ class AttachVmIT {
       bed.know("web");
       bed.virsh("start", "web");
 
-      String attached = bed.run("attach", "shop", "--vm", "web");
-      assertThat(attached).contains("VM web has p/shop from the server, as vda");
-      assertThat(attached.contains("this libvirt drops <reconnect>"))
-          .isNotEqualTo(bed.virsh("dumpxml", "web", "--inactive").contains("<reconnect"));
+      assertThat(bed.run("attach", "shop", "--vm", "web"))
+          .contains("VM web has p/shop from the server, as vda");
       assertThat(bed.virsh("dumpxml", "web")).contains(file.toString());
       assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
           .contains("as vda, from its next start on: its guest has the disk's file open as vda");

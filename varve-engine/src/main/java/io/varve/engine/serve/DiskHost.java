@@ -83,9 +83,6 @@ public interface DiskHost {
   ///   needs; null if there is nothing to do
   record Given(String device, boolean now, @Nullable String why, @Nullable String cure) {}
 
-  /// True if a VM that got this disk waits for it while the server starts anew.
-  boolean waits(String vm, DiskAddress disk, Path socket);
-
   /// Has the guest let go of a disk from the server, and takes the disk out of the definition.
   /// Where the guest keeps it, this fails and nothing was changed.
   Taken take(String vm, DiskAddress disk, Path socket);

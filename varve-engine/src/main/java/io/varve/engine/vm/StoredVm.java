@@ -22,11 +22,6 @@ public interface StoredVm {
         "this kind of VM cannot be told of disks", "Start it with what varve attach prints.");
   }
 
-  /// False if the definition lets requests to this disk fail while the server starts anew.
-  default boolean waitsFor(GivenDisk disk) throws VmException {
-    return true;
-  }
-
   /// From its next start on the VM does not have the disk, neither from the server nor by a file.
   ///
   /// @return what the VM called the device; null if it was not to have the disk

@@ -101,13 +101,6 @@ record DefinedDisk(Element element) {
     Xml.children(driver, "metadata_cache").forEach(driver::removeChild);
   }
 
-  /// An older libvirt drops that element without an error.
-  boolean reconnects() {
-    return Xml.child(element, "source")
-        .flatMap(source -> Xml.child(source, "reconnect"))
-        .isPresent();
-  }
-
   /// The file takes the place of the server.
   void giveBack(GivenDisk disk) {
     Xml.children(element, "source").forEach(element::removeChild);

@@ -51,19 +51,6 @@ record StoredDomain(Domain domain) implements StoredVm {
   }
 
   @Override
-  public boolean waitsFor(GivenDisk given) throws VmException {
-    try {
-      return new StoredDefinition(domain)
-          .read()
-          .known(given)
-          .filter(DefinedDisk::reconnects)
-          .isPresent();
-    } catch (LibvirtException e) {
-      throw Refusal.of(domain, e);
-    }
-  }
-
-  @Override
   public @Nullable String remove(GivenDisk given) throws VmException {
     try {
       StoredDefinition stored = new StoredDefinition(domain);

@@ -131,9 +131,4 @@ final class DiskHostImpl implements DiskHost {
   public Taken take(String vm, DiskAddress disk, Path socket) {
     return Problems.guard(() -> given.take(vm, disk, socket));
   }
-
-  @Override
-  public boolean waits(String vm, DiskAddress disk, Path socket) {
-    return Problems.guard(() -> given.waits(vm, disk, socket));
-  }
 }

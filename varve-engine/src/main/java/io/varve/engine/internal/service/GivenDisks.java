@@ -94,13 +94,6 @@ final class GivenDisks {
     }
   }
 
-  boolean waits(String vm, DiskAddress disk, Path socket) throws IOException {
-    try (Runner runner = connect(vm)) {
-      StoredVm stored = runner.vm().stored();
-      return stored == null || stored.waitsFor(given(disk, socket));
-    }
-  }
-
   /// The guest comes first: where it keeps the disk, nothing was changed.
   DiskHost.Taken take(String vm, DiskAddress disk, Path socket) throws IOException {
     try (Runner runner = connect(vm)) {
