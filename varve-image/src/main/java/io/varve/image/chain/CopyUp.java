@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 /// meanwhile: what was read would then be older than what is to be hidden.
 ///
 /// The data is read without the layer's lock, and put only where the layer still holds nothing, so
-/// that a guest write waits for one write at most, and is never undone.
+/// that a guest write is never undone.
 record CopyUp(Qcow2Layer active, Below below) {
   private static final int PIECE = 1 << 20;
 

@@ -239,7 +239,7 @@ public final class ClusterMerge implements LayerMerge {
         start = piece.end();
         if (inPass(piece, pass)) {
           long bytes = weight(piece);
-          long shared = keeper == 0 ? moveUp(piece) : move(piece);
+          long shared = move(piece);
           if (shared == CHANGED) {
             start = piece.at();
           } else {
@@ -252,33 +252,52 @@ public final class ClusterMerge implements LayerMerge {
     }
   }
 
-  /// Moves a piece into the uppermost layer, which a guest may be writing to. [#CHANGED], having
-  /// moved nothing, if it holds some of it by now.
-  private long moveUp(Piece piece) throws IOException {
-    return intake.alone(() -> isMissing(piece) ? move(piece) : CHANGED);
-  }
-
-  private boolean isMissing(Piece piece) throws IOException {
-    return piece.parts() == null
-        ? Gaps.end(target, piece.at(), piece.end()) == piece.end()
-        : piece.parts().parts().equals(layers.parts(piece.at(), cluster));
-  }
-
-  /// Returns how many bytes are shared.
+  /// Returns how many bytes are shared, or [#CHANGED]. A guest may write to the uppermost layer, so
+  /// that one takes only what it still lacks.
   private long move(Piece piece) throws IOException {
     GuestOffset at = GuestOffset.of(piece.at());
     Qcow2Layer holder = layers.topFirst().get(Math.max(0, piece.answer().holder()));
     switch (piece.action()) {
       case COPY -> {
-        return intake.take(at, piece.length(), holder, piece.answer().host());
+        long host = piece.answer().host();
+        return keeper == 0
+            ? intake.takeIfMissing(at, piece.length(), holder, host).orElse(CHANGED)
+            : intake.take(at, piece.length(), holder, host);
       }
-      case COMPRESSED -> intake.takeCompressed(at, holder);
-      case DECODE ->
-          intake.put(at, layers.read(piece.answer(), piece.at(), (int) piece.length(), below));
-      case ZERO -> target.zero(at, piece.length(), ZeroMode.UNMAP, Below.NOTHING);
+      case COMPRESSED -> {
+        return intake.alone(() -> takeCompressed(piece, holder));
+      }
+      case DECODE -> put(at, layers.read(piece.answer(), piece.at(), (int) piece.length(), below));
+      case ZERO -> zero(piece.at(), piece.length());
       case PARTS -> takeParts(Objects.requireNonNull(piece.parts()));
     }
     return 0;
+  }
+
+  private long takeCompressed(Piece piece, Qcow2Layer holder) throws IOException {
+    if (keeper == 0 && Gaps.end(target, piece.at(), piece.end()) < piece.end()) {
+      return CHANGED;
+    }
+    intake.takeCompressed(GuestOffset.of(piece.at()), holder);
+    return 0;
+  }
+
+  private void put(GuestOffset at, ByteBuffer data) throws IOException {
+    if (keeper == 0) {
+      intake.fill(at, data, Below.NOTHING);
+    } else {
+      intake.put(at, data);
+    }
+  }
+
+  private void zero(long at, long length) throws IOException {
+    Gaps.Change zero =
+        (from, bytes) -> target.zero(GuestOffset.of(from), bytes, ZeroMode.UNMAP, Below.NOTHING);
+    if (keeper == 0) {
+      Gaps.change(target, at, length, zero);
+    } else {
+      zero.on(at, length);
+    }
   }
 
   private void takeParts(PartedCluster parts) throws IOException {
@@ -287,15 +306,15 @@ public final class ClusterMerge implements LayerMerge {
       for (Part part : parts.parts()) {
         all.put(layers.read(part.answer(), part.at(), part.length(), below));
       }
-      intake.put(GuestOffset.of(parts.start()), all.flip());
+      put(GuestOffset.of(parts.start()), all.flip());
       return;
     }
     for (Part part : parts.missing()) {
       GuestOffset at = GuestOffset.of(part.at());
       if (part.answer().zero() && hasSubclusters(target)) {
-        target.zero(at, part.length(), ZeroMode.UNMAP, Below.NOTHING);
+        zero(part.at(), part.length());
       } else {
-        intake.put(at, layers.read(part.answer(), part.at(), part.length(), below));
+        put(at, layers.read(part.answer(), part.at(), part.length(), below));
       }
     }
   }

@@ -5,7 +5,6 @@ import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.qcow2.bitmap.BitmapStore;
 import io.varve.image.qcow2.io.ImageParts;
-import io.varve.image.qcow2.io.Room;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -21,7 +20,7 @@ final class GuestChanges {
   private final ImageParts parts;
   private final BitmapStore bitmaps;
   private final LayerFlushes flushes;
-  private final PlacesUnderWay places;
+  private final Placement placement;
 
   GuestChanges(Qcow2Layer layer, LayerLock lock, BitmapStore bitmaps, LayerFlushes flushes) {
     this.layer = layer;
@@ -29,7 +28,11 @@ final class GuestChanges {
     this.parts = layer.parts();
     this.bitmaps = bitmaps;
     this.flushes = flushes;
-    this.places = new PlacesUnderWay(layer.clusterSize());
+    this.placement = new Placement(layer);
+  }
+
+  Placement placement() {
+    return placement;
   }
 
   void write(GuestOffset at, ByteBuffer src, Below below) throws IOException {
@@ -40,7 +43,9 @@ final class GuestChanges {
     lock.inData(() -> writeInPlace(at.bytes(), src, whole));
     while (src.hasRemaining() && whole && parts.takesEpochsBeside()) {
       long position = end - src.remaining();
-      lock.beside(() -> writeBeside(position, src, below));
+      long written =
+          placement.claim(position, src.remaining(), () -> writeAnew(position, src, below));
+      src.position(src.position() + (int) written);
     }
     if (src.hasRemaining()) {
       long left = end - src.remaining();
@@ -52,9 +57,7 @@ final class GuestChanges {
 
   /// Writes as much from the beginning of `src` on as changes no index.
   private long writeInPlace(long at, ByteBuffer src, boolean whole) throws IOException {
-    layer.requireInside(at, src.remaining());
-    parts.flushOrder().requireIntact();
-    bitmaps.record(at, src.remaining());
+    admit(at, src.remaining());
     long position = at;
     try {
       int written;
@@ -69,36 +72,23 @@ final class GuestChanges {
     }
   }
 
-  /// Writes the beginning of `src` to a new place. Where that fails, nothing of it stays taken.
-  private Room writeBeside(long at, ByteBuffer src, Below below) throws IOException {
-    // Others may write into the rest of these clusters when this is done.
-    Object place = places.enter(at, src.remaining());
-    try {
-      Room room = lock.settle(() -> reserve(at, src.remaining()));
-      int length = (int) room.length();
-      try {
-        room.write(src.slice(src.position(), length), below);
-        lock.settle(() -> {
-          lock.changed();
-          room.publish();
-          return room;
-        });
-      } catch (IOException | RuntimeException e) {
-        lock.settle(() -> room.giveBack(e));
-        throw e;
-      }
-      src.position(src.position() + length);
-      return room;
-    } finally {
-      places.leave(place);
-    }
+  /// Writes the beginning of `src` to a new place, and returns its length.
+  private long writeAnew(long at, ByteBuffer src, Below below) throws IOException {
+    // The size and the bitmaps may have changed before the claim.
+    lock.inData(() -> {
+      admit(at, src.remaining());
+      return true;
+    });
+    return placement.place(
+        at,
+        src.remaining(),
+        room -> room.write(src.slice(src.position(), (int) room.length()), below));
   }
 
-  private Room reserve(long at, int length) throws IOException {
+  private void admit(long at, long length) throws IOException {
     layer.requireInside(at, length);
     parts.flushOrder().requireIntact();
     bitmaps.record(at, length);
-    return layer.tree().writer().reserve(at, length, false);
   }
 
   /// See [Qcow2Layer#writeCompressed].
@@ -116,9 +106,7 @@ final class GuestChanges {
 
   private void alone(long at, long length, LayerLock.Change change) throws IOException {
     lock.change(() -> {
-      layer.requireInside(at, length);
-      parts.flushOrder().requireIntact();
-      bitmaps.record(at, length);
+      admit(at, length);
       parts.prepare();
       change.run();
     });

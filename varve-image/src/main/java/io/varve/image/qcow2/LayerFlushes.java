@@ -101,7 +101,8 @@ final class LayerFlushes {
       // Counts that fell with the flush before.
       flush();
     }
-    lock.settle(() -> {
+    // Waits for the copies of a merge that are under way.
+    lock.alone(() -> {
       if (order.hasChanges()) {
         // Counts that may lag behind.
         parts.finish();

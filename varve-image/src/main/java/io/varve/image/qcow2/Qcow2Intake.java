@@ -2,13 +2,16 @@
 package io.varve.image.qcow2;
 
 import io.varve.image.Below;
+import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
+import io.varve.image.LayerExtent;
 import io.varve.image.qcow2.format.L2Entry;
 import io.varve.image.qcow2.io.ActiveTree;
 import io.varve.image.qcow2.io.ClusterState;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.OptionalLong;
 
 /// Takes over clusters that other layers hold, as they are: data by sharing or by the kernel's
 /// copy, compressed clusters as compressed bytes. For merging layers of one chain; what the guest
@@ -45,8 +48,51 @@ public final class Qcow2Intake {
   /// @param length bytes; the last cluster is taken whole
   /// @param host offset in the other layer's file
   public long take(GuestOffset at, long length, Qcow2Layer from, long host) throws IOException {
-    long clusters = Math.ceilDiv(length, layer.clusterSize());
-    return change(tree -> tree.writer().take(at.bytes(), clusters, from.storage(), host));
+    return placement().claim(at.bytes(), length, () -> copy(at.bytes(), length, from, host));
+  }
+
+  /// As [#take], where a guest may write to this layer. Empty, having taken nothing, if the layer
+  /// holds a part of the range by now.
+  public OptionalLong takeIfMissing(GuestOffset at, long length, Qcow2Layer from, long host)
+      throws IOException {
+    return placement()
+        .claim(
+            at.bytes(),
+            length,
+            () ->
+                holdsAny(at.bytes(), at.bytes() + length)
+                    ? OptionalLong.empty()
+                    : OptionalLong.of(copy(at.bytes(), length, from, host)));
+  }
+
+  private boolean holdsAny(long from, long end) throws IOException {
+    for (long at = from; at < end; ) {
+      LayerExtent own = layer.lookup(GuestOffset.of(at), end - at);
+      if (own.kind() != ExtentKind.NONE) {
+        return true;
+      }
+      at = own.end();
+    }
+    return false;
+  }
+
+  private long copy(long at, long length, Qcow2Layer from, long host) throws IOException {
+    long whole = Math.ceilDiv(length, layer.clusterSize()) * layer.clusterSize();
+    long[] shared = {0};
+    for (long done = 0; done < whole; ) {
+      long source = host + done;
+      done +=
+          placement()
+              .place(
+                  at + done,
+                  whole - done,
+                  room -> shared[0] += room.copy(from.storage(), source) ? room.length() : 0);
+    }
+    return shared[0];
+  }
+
+  private Placement placement() throws IOException {
+    return layer.changes().placement();
   }
 
   /// Writes data that was durable elsewhere in the place of what this layer holds: it is durable
@@ -128,7 +174,27 @@ public final class Qcow2Intake {
   /// @param below what shows where this layer holds nothing, for the rest of units that `src` does
   ///   not cover
   public long fill(GuestOffset at, ByteBuffer src, Below below) throws IOException {
-    return change(tree -> tree.writer().fill(at.bytes(), src, below));
+    return placement().claim(at.bytes(), src.remaining(), () -> fillGaps(at.bytes(), src, below));
+  }
+
+  private long fillGaps(long from, ByteBuffer src, Below below) throws IOException {
+    long filled = 0;
+    for (long at = from; src.hasRemaining(); ) {
+      LayerExtent own = layer.lookup(GuestOffset.of(at), src.remaining());
+      long length = own.length();
+      if (own.kind() == ExtentKind.NONE) {
+        length =
+            placement()
+                .place(
+                    at,
+                    length,
+                    room -> room.fill(src.slice(src.position(), (int) room.length()), below));
+        filled += length;
+      }
+      src.position(src.position() + (int) length);
+      at += length;
+    }
+    return filled;
   }
 
   /// What [#alone] runs.

@@ -521,7 +521,7 @@ public final class Qcow2Layer implements WritableLayer {
     return Objects.requireNonNull(flushes);
   }
 
-  private GuestChanges changes() throws ReadOnlyImageException {
+  GuestChanges changes() throws ReadOnlyImageException {
     requireWritable();
     return Objects.requireNonNull(changes);
   }

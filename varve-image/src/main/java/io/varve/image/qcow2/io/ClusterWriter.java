@@ -2,11 +2,8 @@
 package io.varve.image.qcow2.io;
 
 import io.varve.image.Below;
-import io.varve.image.ExtentKind;
-import io.varve.image.LayerExtent;
 import io.varve.image.qcow2.alloc.ClusterRun;
 import io.varve.image.qcow2.format.Geometry;
-import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -75,48 +72,6 @@ public class ClusterWriter {
     for (long position = at; src.hasRemaining(); ) {
       position += writeSome(position, src, position > begin, below);
     }
-  }
-
-  /// Writes what the disk shows here already, copied from beneath, and only where the layer holds
-  /// nothing. Needs the layer's exclusive lock. Returns the bytes written.
-  public long fill(long at, ByteBuffer src, Below below) throws IOException {
-    long filled = 0;
-    for (long position = at; src.hasRemaining(); ) {
-      LayerExtent own = map.extent(position, src.remaining());
-      ByteBuffer piece = take(src, (int) own.length());
-      while (own.kind() == ExtentKind.NONE && piece.hasRemaining()) {
-        // It is durable where it was copied from, and must be here before a reference hides that.
-        // Said for each write: the one before may have ended the epoch.
-        parts.flushOrder().keepOrder();
-        filled += writeSome(own.end() - piece.remaining(), piece, false, below);
-      }
-      position = own.end();
-    }
-    return filled;
-  }
-
-  /// Puts clusters that lie side by side in another file of the same cluster size, without carrying
-  /// their bytes through the JVM where the store can do that. What the clusters held here is
-  /// overwritten or given up. Returns how many bytes share their blocks with `from`, so that no
-  /// data moved.
-  ///
-  /// @param guest cluster aligned
-  /// @param clusters above zero
-  public long take(long guest, long clusters, Storage from, long host) throws IOException {
-    long shared = 0;
-    long end = guest + (clusters << geometry.clusterBits());
-    for (long at = guest; at < end; ) {
-      Room room = reserve(at, end - at, false);
-      try {
-        shared += room.copy(from, host + at - guest) ? room.length() : 0;
-        room.publish();
-      } catch (IOException e) {
-        throw room.giveBack(e);
-      }
-      at += room.length();
-      parts.bound();
-    }
-    return shared;
   }
 
   /// Writes the beginning of `src`, and returns its length.

@@ -112,12 +112,18 @@ public final class Room {
 
   /// Takes the data from another file, without carrying it through the JVM where the store can do
   /// that. True if it shares its blocks with that file, so that nothing moved.
-  boolean copy(Storage from, long position) throws IOException {
+  public boolean copy(Storage from, long position) throws IOException {
     ordered = true;
     boolean shared = FileCopy.shareOrCopy(from, position, parts.storage(), host(), length);
     // Also where the other file had set room aside and written nothing.
     parts.storage().reserve(host(), length);
     return shared;
+  }
+
+  /// As [#write], for data that is durable elsewhere: it is durable here before its reference.
+  public void fill(ByteBuffer src, Below below) throws IOException {
+    ordered = true;
+    write(src, below);
   }
 
   /// Writes `src`, and around it what the guest saw so far. Where that is zero, as is known without
