@@ -3,10 +3,14 @@ package io.varve.image.qcow2;
 
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
+import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.qcow2.bitmap.BitmapStore;
 import io.varve.image.qcow2.io.ImageParts;
+import io.varve.image.qcow2.io.ZeroWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
 /// What a guest changes in a layer. Writes go beside all others where no index changes, and beside
 /// all but those of the same clusters where these get a new place. Everything else takes the
@@ -113,21 +117,46 @@ final class GuestChanges {
     flushes.bound();
   }
 
-  interface RangeChange {
+  void discard(GuestOffset at, long length, Below below) throws IOException {
+    ZeroWriter zeros = layer.tree().zeros();
+    range(
+        at,
+        length,
+        (from, to) -> alone(from, to - from, () -> zeros.discard(from, to, layer.size(), below)));
+  }
+
+  void zero(GuestOffset at, long length, ZeroMode mode, Below below) throws IOException {
+    range(at, length, (from, to) -> zeroPart(from, to, mode, below));
+  }
+
+  /// Zeros that the index cannot state are written afterwards, as any data.
+  private void zeroPart(long from, long to, ZeroMode mode, Below below) throws IOException {
+    Map<Long, Integer> edges = new LinkedHashMap<>();
+    ZeroWriter zeros =
+        parts.takesEpochsBeside()
+            ? new ZeroWriter(layer.tree().writer(), (at, length, _) -> edges.put(at, length))
+            : layer.tree().zeros();
+    alone(from, to - from, () -> zeros.zero(from, to, layer.size(), mode, below));
+    for (Map.Entry<Long, Integer> edge : edges.entrySet()) {
+      write(GuestOffset.of(edge.getKey()), ByteBuffer.allocate(edge.getValue()), below);
+    }
+  }
+
+  private interface RangeChange {
     void on(long from, long to) throws IOException;
   }
 
   /// Changes a range in parts, between which others have their turn. In QEMU's layout at once: each
   /// part might make clusters free for the next.
-  void range(GuestOffset at, long length, RangeChange change) throws IOException {
+  private void range(GuestOffset at, long length, RangeChange change) throws IOException {
     long end = at.bytes() + length;
     long part = parts.rules().qemuLayout() ? Long.MAX_VALUE : (long) layer.clusterSize() * AT_ONCE;
     long from = at.bytes();
     layer.requireInside(from, length);
     while (true) {
-      long start = from;
+
       long to = Math.min(end, part == Long.MAX_VALUE ? end : (from / part + 1) * part);
-      alone(start, to - start, () -> change.on(start, to));
+      change.on(from, to);
       if (to == end) {
         return;
       }

@@ -231,12 +231,12 @@ public final class Qcow2Layer implements WritableLayer {
 
   @Override
   public void zero(GuestOffset at, long length, ZeroMode mode, Below below) throws IOException {
-    changes().range(at, length, (from, to) -> tree().zeros().zero(from, to, size, mode, below));
+    changes().zero(at, length, mode, below);
   }
 
   @Override
   public void discard(GuestOffset at, long length, Below below) throws IOException {
-    changes().range(at, length, (from, to) -> tree().zeros().discard(from, to, size, below));
+    changes().discard(at, length, below);
   }
 
   private interface Change {

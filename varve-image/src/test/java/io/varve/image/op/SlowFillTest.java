@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
+import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.InterruptedStorage.Step;
 import io.varve.image.qcow2.Qcow2CreateOptions;
@@ -90,6 +91,7 @@ class SlowFillTest {
             case "clusters" ->
                 ClusterMerge.of(List.of(top, base), 0, 0, Below.NOTHING).run(0, (_, _, _) -> {});
             case "units" -> UnitMerge.of(disk, List.of(top, base), 0).run(0, (_, _, _) -> {});
+            case "zeros" -> disk.zero(GuestOffset.of(4096), 512, ZeroMode.UNMAP);
             default -> disk.keep(GuestOffset.ZERO, CLUSTER);
           }
         });
@@ -112,7 +114,7 @@ class SlowFillTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"clusters", "units", "on read"})
+  @ValueSource(strings = {"clusters", "units", "on read", "zeros"})
   void theGuestReadsWritesAndFlushesMeanwhile(String job) throws Exception {
     FutureTask<Boolean> copy = haltedCopy(job);
 
@@ -128,7 +130,7 @@ class SlowFillTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"clusters", "units", "on read"})
+  @ValueSource(strings = {"clusters", "units", "on read", "zeros"})
   void aWriteToTheSameClusterIsKept(String job) throws Exception {
     FutureTask<Boolean> copy = haltedCopy(job);
     FutureTask<Boolean> write =

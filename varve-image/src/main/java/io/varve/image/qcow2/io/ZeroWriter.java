@@ -24,8 +24,19 @@ public final class ZeroWriter {
   private final ClusterMap map;
   private final L2Tables tables;
   private final ClusterWriter writer;
+  private final Plain plain;
+
+  /// Writes zeros as data, where the index cannot state them.
+  public interface Plain {
+    void write(long at, int length, Below below) throws IOException;
+  }
 
   ZeroWriter(ClusterWriter writer) {
+    this(writer, (at, length, below) -> writer.write(at, ByteBuffer.allocate(length), below));
+  }
+
+  public ZeroWriter(ClusterWriter writer, Plain plain) {
+    this.plain = plain;
     this.parts = writer.parts;
     this.geometry = parts.geometry();
     this.map = writer.map;
@@ -243,6 +254,6 @@ public final class ZeroWriter {
   }
 
   private void writeZeros(long from, long to, Below below) throws IOException {
-    writer.write(from, ByteBuffer.allocate((int) (to - from)), below);
+    plain.write(from, (int) (to - from), below);
   }
 }
