@@ -31,8 +31,8 @@ import io.varve.image.qcow2.metadata.FlushOrder;
 import io.varve.image.qcow2.metadata.ImageDamage;
 import io.varve.image.qcow2.metadata.MetadataCache;
 import io.varve.image.qcow2.snapshot.SnapshotStore;
-import io.varve.image.qcow2.steps.ImageReset;
 import io.varve.image.qcow2.steps.ProtocolChoice;
+import io.varve.image.qcow2.steps.QemuEmptier;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -328,9 +328,10 @@ public final class Qcow2Layer implements WritableLayer {
   /// Its snapshots keep what they hold.
   public void empty() throws IOException {
     exclusively(active -> {
-      if (new Emptier(parts(), active).empty(size, !bitmaps.isEmpty())) {
-        // What the layer has in memory says nothing about the file then: it takes no more calls.
-        new ImageReset(parts(), map.l1()).run();
+      parts().fresh().giveBack();
+      order().commit();
+      if (!new QemuEmptier(parts(), active).empty(size, !bitmaps.isEmpty())) {
+        new Emptier(parts(), active).empty();
       }
     });
   }
