@@ -10,7 +10,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /// What the server does without being asked: it runs the jobs that wait on layers of open disks,
-/// resets or thaws guests that a killed program has left, and notes that it lives.
+/// resets, resumes or thaws guests that a killed program has left, and notes that it lives.
 final class Upkeep {
   private static final Duration JOBS = Duration.ofSeconds(2);
   private static final Duration ALIVE = Duration.ofMillis(250);
@@ -48,6 +48,7 @@ final class Upkeep {
         () -> {
           attempt(() -> reverts.finishLeft(options.log()));
           attempt(disks::keepPlaces);
+          attempt(() -> reverts.resumePaused(options.log()));
           reverts.thawLeft(options.log());
         });
   }

@@ -62,7 +62,7 @@ record AttachText(RunningServer.Export export) {
   String libvirt() {
     return """
     <disk type='network' device='disk'>
-      <driver name='qemu' type='raw' cache='none' discard='unmap'/>
+      <driver name='qemu' type='raw' cache='none' discard='unmap' error_policy='stop'/>
       <source protocol='nbd' name='%s'>
         <host transport='unix' socket='%s'/>
         <reconnect delay='%d'/>

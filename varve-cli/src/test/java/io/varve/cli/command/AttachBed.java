@@ -23,7 +23,9 @@ import org.jspecify.annotations.Nullable;
 final class AttachBed implements AutoCloseable {
   final Varve varve;
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
-  private final DiskServer server;
+  private final RunningVerbs verbs = new RunningVerbs();
+  private final ServeOptions options;
+  private DiskServer server;
   private final Terminal terminal =
       new Terminal(InputStream.nullInputStream(), out, out, Terminal.Tty.NONE, Map.of());
 
@@ -31,16 +33,19 @@ final class AttachBed implements AutoCloseable {
   /// @param group whose members may be clients too
   AttachBed(Path folder, Path sockets, @Nullable String group) throws IOException {
     Path home = Files.createDirectories(folder.resolve("home"));
-    RunningVerbs verbs = new RunningVerbs();
     varve = EngineStart.open(home, terminal, verbs);
-    server =
-        DiskServer.start(
-            varve,
-            new ServeOptions(sockets, home, group, line -> System.err.println(line)),
-            new InsideCommands(varve, terminal),
-            verbs);
+    options = new ServeOptions(sockets, home, group, line -> System.err.println(line));
+    startServer();
     varve.pools().create(PoolSpec.virtual("p", folder.resolve("pool")));
     varve.disks().create("p", "shop", DiskSpec.of(8 << 20));
+  }
+
+  void startServer() throws IOException {
+    server = DiskServer.start(varve, options, new InsideCommands(varve, terminal), verbs);
+  }
+
+  void endServer() throws IOException {
+    server.close();
   }
 
   /// Types a command, and returns what it prints.

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.server.client.RunningServer;
+import io.varve.testkit.GuestConsole;
+import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -140,14 +142,39 @@ class AttachVmIT {
 
       // Its own libvirt tells which disks of the server it has.
       bed.run("attach", "shop", "--vm", "web", "--live");
+      awaitDisk("vdb");
       assertThat(bed.run("vm", "snapshot", "web@s")).contains("web@s: 1 disk");
-      assertThat(bed.run("vm", "revert", "web@s", "--restart", "--yes"))
-          .contains("back to @s", "its guest starts anew");
-      assertThat(bed.virsh("domstate", "web")).contains("running");
-      daemon.console("web").awaitProgress();
 
       // Its disks are asked of the server now, and its guest is reached all the same.
       assertThat(bed.run("detach", "shop", "--vm", "web", "--live")).contains("its guest let go");
+    }
+  }
+
+  /// libvirt before 9.2 drops `<reconnect>`, and the guest's writer ends with its first error.
+  @Test
+  void aGuestMeetsNoErrorThroughARestartOfTheServerOrARevert() throws IOException {
+    try (Bed bed = new Bed()) {
+      daemon.defineGuest("web", "ring=1024", bed.varve.disks().path(DiskAddress.disk("p", "shop")));
+      bed.know("web");
+      bed.run("attach", "shop", "--vm", "web");
+      bed.virsh("start", "web");
+      GuestConsole console = daemon.console("web");
+      console.awaitProgress();
+
+      bed.served.endServer();
+      bed.served.startServer();
+
+      console.awaitProgress();
+      console.awaitProgress();
+      bed.run("vm", "snapshot", "web@s");
+      Path taken = bed.varve.snapshots().show(DiskAddress.parse("p/shop@s")).file();
+      long last = GuestNumbers.requireWhole(folder, taken);
+
+      assertThat(bed.run("vm", "revert", "web@s", "--restart", "--yes"))
+          .contains("back to @s", "its guest starts anew");
+
+      console.awaitLine("writing after " + last);
+      assertThat(Files.readString(console.file())).doesNotContain("I/O error");
     }
   }
 

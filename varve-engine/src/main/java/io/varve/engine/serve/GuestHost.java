@@ -45,6 +45,18 @@ public interface GuestHost {
   /// True if a VM that runs has this disk from the server, also if it is not connected just now.
   boolean isHad(String disk, Path socket);
 
+  /// The addresses of the domains of libvirt that this home has by name, or that run on this host.
+  List<String> domains();
+
+  /// A domain that is paused when the connection to a disk has ended.
+  ///
+  /// @param disks that it has from the server; none if it is off, or waits for the server by itself
+  /// @param paused by a failed request
+  record Pausing(List<String> disks, boolean paused) {}
+
+  /// @param socket where it asks for its disks
+  Pausing pausing(String domain, Path socket);
+
   /// Thaws guests that a snapshot has left frozen, as far as they answer. Returns their addresses.
   ///
   /// @param socket where they ask for their disks

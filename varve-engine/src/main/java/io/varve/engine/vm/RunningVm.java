@@ -81,6 +81,16 @@ public interface RunningVm extends AutoCloseable {
     return List.of();
   }
 
+  /// False if a request to one of [#served] fails at once when its connection has ended.
+  default boolean waitsForServer() throws VmException {
+    return true;
+  }
+
+  /// True if a failed request to a disk has paused it. [#resume] repeats that request.
+  default boolean isPausedByDiskError() throws VmException {
+    return false;
+  }
+
   /// Tells a server of disks that they are in use, by a guest that may not have connected yet.
   ///
   /// @param disks by name

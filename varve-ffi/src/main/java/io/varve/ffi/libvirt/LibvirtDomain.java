@@ -52,6 +52,9 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `…_CHECKPOINTS_METADATA`: a domain that has any of them is not undefined without.
   private static final int UNDEFINE_ALL = 1 | 2 | 4 | 16;
 
+  /// `VIR_DOMAIN_PAUSED_IOERROR`
+  private static final int PAUSED_IOERROR = 5;
+
   /// `VIR_DOMAIN_AFFECT_LIVE`
   private static final int AFFECT_LIVE = 1;
 
@@ -77,10 +80,22 @@ public final class LibvirtDomain implements AutoCloseable {
 
   /// `virDomainGetState`, without the reason.
   public LibvirtState state() throws LibvirtException {
+    return state(MemorySegment.NULL);
+  }
+
+  /// `virDomainGetState`: true if QEMU has paused the guest because a request to a disk failed.
+  public boolean isPausedByDiskError() throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment reason = arena.allocate(JAVA_INT);
+      return state(reason) == LibvirtState.PAUSED && reason.get(JAVA_INT, 0) == PAUSED_IOERROR;
+    }
+  }
+
+  private LibvirtState state(MemorySegment reason) throws LibvirtException {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment state = arena.allocate(JAVA_INT);
-      library.number(() -> (int) library.state().invokeExact(domain, state, MemorySegment.NULL, 0));
+      library.number(() -> (int) library.state().invokeExact(domain, state, reason, 0));
       return LibvirtState.of(state.get(JAVA_INT, 0));
     }
   }

@@ -98,7 +98,18 @@ record DefinedDisk(Element element) {
     Element driver = driver();
     driver.setAttribute("type", "raw");
     driver.removeAttribute("io");
+    if (!driver.hasAttribute("error_policy")) {
+      // Where QEMU does not wait for the server, the guest is paused and meets no error.
+      driver.setAttribute("error_policy", "stop");
+    }
     Xml.children(driver, "metadata_cache").forEach(driver::removeChild);
+  }
+
+  /// libvirt before 9.2 drops that element without an error.
+  boolean reconnects() {
+    return Xml.child(element, "source")
+        .flatMap(source -> Xml.child(source, "reconnect"))
+        .isPresent();
   }
 
   /// The file takes the place of the server.

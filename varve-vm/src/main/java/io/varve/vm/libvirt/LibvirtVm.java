@@ -102,6 +102,17 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public boolean waitsForServer() throws VmException {
+    return answer(domain::now).disks().stream()
+        .allMatch(disk -> disk.served().isEmpty() || disk.reconnects());
+  }
+
+  @Override
+  public boolean isPausedByDiskError() throws VmException {
+    return answer(domain.calls()::isPausedByDiskError);
+  }
+
+  @Override
   public void pause() throws VmException {
     order(domain.calls()::suspend);
   }

@@ -100,6 +100,21 @@ final class GuestHostImpl implements GuestHost {
   }
 
   @Override
+  public List<String> domains() {
+    return Problems.guard(guests::domains);
+  }
+
+  @Override
+  public Pausing pausing(String domain, Path socket) {
+    return new Reached(domain)
+        .ask(vm -> {
+          boolean paused = vm.isPausedByDiskError();
+          return new Pausing(
+              paused || !vm.waitsForServer() ? ServedGuests.inUse(vm, socket) : List.of(), paused);
+        });
+  }
+
+  @Override
   public List<String> thawLeft(Path socket) {
     return Problems.guard(() -> FreezeNote.thawAllLeft(socket.resolveSibling(".")));
   }

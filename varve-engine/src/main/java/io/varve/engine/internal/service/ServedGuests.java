@@ -144,8 +144,7 @@ final class ServedGuests {
       }
     }
     for (VmBook.Entry each : parts.runners().book().all()) {
-      GuestAddress own = GuestAddress.parse(each.address());
-      String guest = own == null ? each.address() : own.guest();
+      String guest = programOf(each);
       boolean seen = each.lastSeen().stream().anyMatch(last -> last.address().equals(disk));
       // A snapshot may have its monitor just now.
       if (!OwnServer.is(guest)
@@ -158,16 +157,34 @@ final class ServedGuests {
 
   private static boolean has(String address, List<String> disks, Path socket) {
     try (Runner runner = Runners.connect(new VmBook.Entry(address, address))) {
-      List<String> served =
-          runner.vm().served().stream()
-              .filter(disk -> disk.socket().equals(socket))
-              .map(ServedDisk::name)
-              .toList();
-      return runner.vm().state() != VmState.OFF && served.containsAll(disks);
+      return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It does not run, or does not answer.
       return false;
     }
+  }
+
+  /// The disks that a VM has from this socket; none while it is off.
+  static List<String> inUse(RunningVm vm, Path socket) throws VmException {
+    return vm.state() == VmState.OFF
+        ? List.of()
+        : vm.served().stream()
+            .filter(disk -> disk.socket().equals(socket))
+            .map(ServedDisk::name)
+            .toList();
+  }
+
+  /// See [io.varve.engine.serve.GuestHost#domains].
+  List<String> domains() throws IOException {
+    List<String> addresses = new ArrayList<>();
+    parts.runners().book().all().forEach(each -> addresses.add(programOf(each)));
+    processes("").forEach(process -> addresses.addAll(Runners.addressesOf(process)));
+    return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
+  }
+
+  private static String programOf(VmBook.Entry vm) {
+    GuestAddress served = GuestAddress.parse(vm.address());
+    return served == null ? vm.address() : served.guest();
   }
 
   /// Those of QEMU with a text in their command line. A VM that was started with a disk of the
