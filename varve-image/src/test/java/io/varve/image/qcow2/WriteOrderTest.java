@@ -111,6 +111,22 @@ class WriteOrderTest {
   }
 
   @Test
+  void aLayerThatGrowsFastSeldomNeedsASecondBarrier() throws IOException {
+    int rounds = 200;
+    Recorder large = new Recorder(image(Qcow2CreateOptions.ofSize(256 << 20).withExtendedL2(true)));
+    try (Qcow2Layer layer = Qcow2Layer.open(large, Qcow2Options.readWrite())) {
+      for (int i = 1; i <= 16 * rounds; i++) {
+        fill(layer, (long) i * CLUSTER, 4096, 1);
+        if (i % 16 == 0) {
+          layer.flush();
+        }
+      }
+
+      assertThat(large.events).filteredOn("flush"::equals).hasSizeLessThan(rounds + 25);
+    }
+  }
+
+  @Test
   void inTheLayoutOfQemuOnlyTheFirstFreedClustersAreWaitedFor() throws IOException {
     int rounds = 200;
     IoCounters counters = new IoCounters();

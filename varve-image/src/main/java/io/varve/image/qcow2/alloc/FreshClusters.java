@@ -20,6 +20,9 @@ public final class FreshClusters {
   /// Clusters counted ahead: a commit in this many pays for the others.
   private static final int AHEAD = 32;
 
+  /// A layer that has grown counts a quarter of its growth ahead, up to so many bytes.
+  private static final long MOST_AHEAD = 32 << 20;
+
   private final Storage storage;
   private final Geometry geometry;
   private final Refcounts refcounts;
@@ -78,7 +81,8 @@ public final class FreshClusters {
   }
 
   private void countFrom(long first) throws IOException {
-    long last = Math.min(first + AHEAD, refcounts.endOfBlock(first));
+    long grown = Math.min((first - firstNew) / 4, geometry.clustersFor(MOST_AHEAD));
+    long last = Math.min(first + Math.max(AHEAD, grown), refcounts.endOfBlock(first));
     long free = refcounts.freeFrom(first, last - first);
     if (free > 0 && allocator.blank(first)) {
       refcounts.reserve(first, free);
