@@ -240,7 +240,8 @@ final class CompactionTest {
     try (TestBed bed = new TestBed(root).withPool().withDisk("n0", (long) BLOCKS * BLOCK)) {
       List<String> disks = new ArrayList<>(List.of("n0"));
       List<String> snapshots = new ArrayList<>();
-      for (int i = 1; i <= 120; i++) {
+      // Some trees take longer to hide anything.
+      for (int i = 1; i <= 120 || (reclaimed == 0 && i <= 1200); i++) {
         String disk = disks.get(random.nextInt(disks.size()));
         switch (random.nextInt(8)) {
           case 0 -> {
