@@ -100,7 +100,8 @@ public final class ClusterMerge implements LayerMerge {
   }
 
   /// True if these layers can be merged cluster by cluster: one cluster size, no encryption, data
-  /// in their own files, and no end within a cluster that another layer goes on in.
+  /// in their own files, and no end within a cluster that another layer goes on in. An uppermost
+  /// layer with subclusters has no internal snapshot.
   public static boolean possible(List<Qcow2Layer> topFirst) throws IOException {
     Qcow2Layer top = topFirst.getFirst();
     for (Qcow2Layer layer : topFirst) {
@@ -111,7 +112,7 @@ public final class ClusterMerge implements LayerMerge {
         return false;
       }
     }
-    return top.info().version() >= 3;
+    return top.info().version() >= 3 && !(hasSubclusters(top) && top.info().snapshots() > 0);
   }
 
   /// The next stretch from `from` on that has to be moved or zeroed, null where none follows.
@@ -284,7 +285,7 @@ public final class ClusterMerge implements LayerMerge {
 
   private void put(GuestOffset at, ByteBuffer data) throws IOException {
     if (keeper == 0) {
-      intake.fill(at, data, Below.NOTHING);
+      intake.fill(at, data, new NoGap(target.name(), size));
     } else {
       intake.put(at, data);
     }

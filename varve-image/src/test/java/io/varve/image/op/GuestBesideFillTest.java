@@ -21,6 +21,7 @@ import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.storage.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -154,6 +155,19 @@ class GuestBesideFillTest {
     mergeByClusters(top, upper, lower);
 
     assertKept(without(), 0, SUBCLUSTER, 2);
+  }
+
+  @Test
+  void aClusterThatAnInternalSnapshotSharesGetsNoZerosBetweenItsParts() throws IOException {
+    withMiddle(layer -> fill(layer, 0, SUBCLUSTER, 1));
+    fill(top, 10 * SUBCLUSTER, SUBCLUSTER, 9);
+    top.snapshots().create("shared", Instant.EPOCH);
+
+    assertThat(ClusterMerge.possible(List.of(top, middle))).isFalse();
+    assertThatThrownBy(() -> mergeByClusters(top, middle)).hasMessageContaining("UnitMerge");
+    UnitMerge.of(disk, List.of(top, middle), SIZE).run(0, (_, _, _) -> {});
+
+    assertKept(without(), 10 * SUBCLUSTER, SUBCLUSTER, 1);
   }
 
   @Test
