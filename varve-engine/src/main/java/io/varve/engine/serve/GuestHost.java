@@ -51,7 +51,7 @@ public interface GuestHost {
   /// A domain that is paused when the connection to a disk has ended.
   ///
   /// @param disks that it has from the server; none if it is off, or waits for the server by itself
-  /// @param paused by a failed request
+  /// @param paused see [io.varve.engine.vm.RunningVm#isPausedByServer]
   record Pausing(List<String> disks, boolean paused) {}
 
   /// @param socket where it asks for its disks

@@ -86,8 +86,9 @@ public interface RunningVm extends AutoCloseable {
     return true;
   }
 
-  /// True if a failed request to a disk has paused it. [#resume] repeats that request.
-  default boolean isPausedByDiskError() throws VmException {
+  /// True if requests to [#served] disks alone have paused it, and not for lack of space. [#resume]
+  /// repeats them.
+  default boolean isPausedByServer() throws VmException {
     return false;
   }
 

@@ -37,6 +37,8 @@ import java.util.Optional;
 /// @param xml `char *virDomainGetXMLDesc(virDomainPtr domain, unsigned int flags)`, for [#free]
 /// @param state `int virDomainGetState(virDomainPtr domain, int *state, int *reason, unsigned int
 ///   flags)`
+/// @param diskErrors `int virDomainGetDiskErrors(virDomainPtr dom, virDomainDiskErrorPtr errors,
+///   unsigned int maxerrors, unsigned int flags)`; each name is for [#free]
 /// @param persistent `int virDomainIsPersistent(virDomainPtr dom)`
 /// @param undefine `int virDomainUndefineFlags(virDomainPtr domain, unsigned int flags)`
 /// @param create `int virDomainCreate(virDomainPtr domain)`
@@ -88,6 +90,7 @@ record Library(
     MethodHandle freeDomain,
     MethodHandle xml,
     MethodHandle state,
+    MethodHandle diskErrors,
     MethodHandle persistent,
     MethodHandle undefine,
     MethodHandle create,
@@ -142,6 +145,7 @@ record Library(
         returnsInt(libvirt, "virDomainFree", ADDRESS),
         returnsPointer(libvirt, "virDomainGetXMLDesc", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainGetState", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainGetDiskErrors", ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainIsPersistent", ADDRESS),
         returnsInt(libvirt, "virDomainUndefineFlags", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainCreate", ADDRESS),

@@ -55,6 +55,9 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_PAUSED_IOERROR`
   private static final int PAUSED_IOERROR = 5;
 
+  /// `VIR_DOMAIN_DISK_ERROR_NO_SPACE`
+  private static final int NO_SPACE = 2;
+
   /// `VIR_DOMAIN_AFFECT_LIVE`
   private static final int AFFECT_LIVE = 1;
 
@@ -88,6 +91,34 @@ public final class LibvirtDomain implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment reason = arena.allocate(JAVA_INT);
       return state(reason) == LibvirtState.PAUSED && reason.get(JAVA_INT, 0) == PAUSED_IOERROR;
+    }
+  }
+
+  /// `virDomainDiskError`
+  ///
+  /// @param device such as `vda`
+  public record DiskError(String device, boolean noSpace) {}
+
+  /// `virDomainGetDiskErrors`
+  ///
+  /// @param disks that the domain has, at least one
+  public List<DiskError> diskErrors(int disks) throws LibvirtException {
+    MemorySegment domain = pointer();
+    // A pointer and an int, padded.
+    long size = 2 * ADDRESS.byteSize();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment array = arena.allocate(disks * size, ADDRESS.byteAlignment());
+      int count =
+          library.number(() -> (int) library.diskErrors().invokeExact(domain, array, disks, 0));
+      List<DiskError> errors = new ArrayList<>();
+      for (long at = 0; at < count * size; at += size) {
+        MemorySegment name = array.get(ADDRESS, at);
+        errors.add(
+            new DiskError(
+                Library.text(name), array.get(JAVA_INT, at + ADDRESS.byteSize()) == NO_SPACE));
+        library.free(library.free(), name);
+      }
+      return errors;
     }
   }
 

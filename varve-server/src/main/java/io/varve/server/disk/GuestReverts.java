@@ -34,7 +34,7 @@ public final class GuestReverts {
   private final ClientNotes notes;
   private final NbdServer server;
   private final Path socket;
-  private final PausedGuests paused;
+
   private String told = "";
 
   /// @param socket where clients ask for disks
@@ -53,17 +53,11 @@ public final class GuestReverts {
     this.notes = notes;
     this.server = server;
     this.socket = socket;
-    this.paused = new PausedGuests(guests, socket, this::isConnected);
-  }
-
-  private boolean isConnected(String name) {
-    OpenDisk disk = disks.openNow(host.find(DiskAddress.parse(name)).key());
-    return disk != null && disk.clients() > 0;
   }
 
   /// See [PausedGuests]. Never in the midst of a revert.
   public synchronized void resumePaused(Consumer<String> log) {
-    paused.look(log);
+    disks.paused().look(log);
   }
 
   /// Has disks open for a guest that runs and has not connected.
@@ -188,7 +182,7 @@ public final class GuestReverts {
         }
       }
       resets.giveBack(reset);
-      paused.connectionsEnded();
+
       reset.keys().forEach(key -> server.disconnect(ServedDisks.deadEnd(key)));
     }
   }

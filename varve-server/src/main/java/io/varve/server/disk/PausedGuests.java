@@ -8,34 +8,43 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import java.util.function.Function;
 
 /// Resumes guests that were paused because the server had ended their connections.
 ///
 /// Under libvirt before 9.2 QEMU does not wait for the server. The next request fails, and
 /// `error_policy='stop'` pauses the guest. QEMU connects again only when that request is repeated.
-/// So such a domain is watched until all its disks are connected. Later errors have other causes,
-/// and leave it paused.
 ///
-/// **Threads.** One at a time.
+/// Such a domain is asked at each look while one of its disks has no client. Else it is asked
+/// seldom, until it is off: that client may be another program.
+///
+/// **Threads.** One at a time looks.
 final class PausedGuests {
-  /// Looks at a domain that has connected, or gives no answer.
-  static final int LAST_LOOKS = 5;
+  /// Looks between two questions that are not urgent, and resumes in a row that are.
+  static final int SELDOM = 15;
+
+  enum DiskUse {
+    IDLE,
+    CONNECTED,
+    AWAITS_RESET
+  }
+
+  private static final class Watch {
+    boolean urgent = true;
+    int resumes;
+  }
 
   private final GuestHost guests;
   private final Path socket;
-  private final Predicate<String> connected;
+  private final Function<String, DiskUse> use;
+  private final Map<String, Watch> watched = new HashMap<>();
+  private volatile boolean ended = true;
+  private long looks;
 
-  /// Looks that are left, by address.
-  private final Map<String, Integer> watched = new HashMap<>();
-
-  private boolean ended = true;
-
-  /// @param connected true for a disk that a client has open
-  PausedGuests(GuestHost guests, Path socket, Predicate<String> connected) {
+  PausedGuests(GuestHost guests, Path socket, Function<String, DiskUse> use) {
     this.guests = guests;
     this.socket = socket;
-    this.connected = connected;
+    this.use = use;
   }
 
   void connectionsEnded() {
@@ -44,31 +53,42 @@ final class PausedGuests {
 
   void look(Consumer<String> log) {
     if (ended) {
-      guests.domains().forEach(domain -> watched.put(domain, LAST_LOOKS));
       ended = false;
+      guests.domains().forEach(domain -> watched.put(domain, new Watch()));
     }
-    watched.replaceAll((domain, left) -> look(domain, left, log));
-    watched.values().removeIf(left -> left == 0);
+    boolean all = ++looks % SELDOM == 0;
+    if (all && !watched.isEmpty()) {
+      watched.keySet().retainAll(guests.domains());
+    }
+    watched
+        .entrySet()
+        .removeIf(
+            each -> (all || each.getValue().urgent) && !ask(each.getKey(), each.getValue(), log));
   }
 
-  /// Returns the looks that are left.
-  private int look(String domain, int left, Consumer<String> log) {
+  /// False if the domain needs no watch.
+  private boolean ask(String domain, Watch watch, Consumer<String> log) {
     try {
       GuestHost.Pausing now = guests.pausing(domain, socket);
-      List<String> disks = now.disks();
+      List<DiskUse> disks = now.disks().stream().map(use).toList();
       if (disks.isEmpty()) {
-        return 0;
+        return false;
       }
-      boolean back = disks.stream().allMatch(connected);
-      if (now.paused()) {
+      if (!now.paused()) {
+        watch.resumes = 0;
+      } else if (!disks.contains(DiskUse.AWAITS_RESET)) {
         guests.reach(domain).resume();
-        if (back) {
-          log.accept("the guest of %s has its disks again, and is resumed".formatted(domain));
+        if (watch.resumes++ == 0) {
+          log.accept("a failed request had paused the guest of %s: resumed".formatted(domain));
         }
       }
-      return back ? left - 1 : LAST_LOOKS;
+      watch.urgent =
+          watch.resumes < SELDOM
+              && (now.paused() || disks.stream().anyMatch(each -> each != DiskUse.CONNECTED));
     } catch (VarveException _) {
-      return left - 1;
+      // libvirt may be starting anew as well.
+      watch.urgent = false;
     }
+    return true;
   }
 }

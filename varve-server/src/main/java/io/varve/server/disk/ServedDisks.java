@@ -7,11 +7,13 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.GuestHost;
 import io.varve.nbd.ChainExport;
 import io.varve.nbd.ExportRefusedException;
 import io.varve.nbd.Exports;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.Peer;
+import io.varve.server.disk.PausedGuests.DiskUse;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,6 +34,7 @@ public final class ServedDisks implements Exports {
   private final ClientNotes notes;
   private final GuestResets resets;
   private final KeptPlaces places;
+  private final PausedGuests paused;
   private final Map<String, OpenDisk> open = new ConcurrentHashMap<>();
   private final Map<String, DiskMeter> meters = new ConcurrentHashMap<>();
 
@@ -40,6 +43,7 @@ public final class ServedDisks implements Exports {
   public ServedDisks(
       Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket) {
     this.places = new KeptPlaces(varve, this, notes, resets, socket);
+    this.paused = new PausedGuests(GuestHost.of(varve), socket, this::use);
     this.resets = resets;
     this.notes = notes;
     this.varve = varve;
@@ -149,6 +153,24 @@ public final class ServedDisks implements Exports {
   void takeFrom(NbdServer server, OpenDisk disk) throws IOException {
     places.release(disk.known().key());
     server.disconnect(disk.name());
+    paused.connectionsEnded();
+  }
+
+  PausedGuests paused() {
+    return paused;
+  }
+
+  private DiskUse use(String name) {
+    try {
+      String key = find(name).key();
+      if (resets.keeps(key)) {
+        return DiskUse.AWAITS_RESET;
+      }
+      OpenDisk disk = openNow(key);
+      return disk != null && disk.clients() > 0 ? DiskUse.CONNECTED : DiskUse.IDLE;
+    } catch (ExportRefusedException _) {
+      return DiskUse.IDLE;
+    }
   }
 
   /// Closes a disk behind the last one that has joined it.

@@ -3,20 +3,22 @@ package io.varve.server.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.serve.GuestHost;
+import io.varve.server.disk.PausedGuests.DiskUse;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PausedGuestsTest {
-  private final Set<String> connected = new HashSet<>();
-  private List<String> disks = List.of("p/a", "p/b");
+  private DiskUse use = DiskUse.IDLE;
+  private boolean silent;
+  private List<String> disks = List.of("p/a");
   private boolean paused;
   private final PausedGuests guests =
-      new PausedGuests(domain(GuestHost.class), Path.of("nbd.sock"), connected::contains);
+      new PausedGuests(domain(GuestHost.class), Path.of("nbd.sock"), _ -> use);
 
   private <T> T domain(Class<T> side) {
     return side.cast(
@@ -29,7 +31,12 @@ class PausedGuestsTest {
   private Object answer(String call) {
     return switch (call) {
       case "domains" -> List.of("libvirt:web");
-      case "pausing" -> new GuestHost.Pausing(disks, paused);
+      case "pausing" -> {
+        if (silent) {
+          throw new BusyException(ProblemCode.BUSY, "libvirt is away", "");
+        }
+        yield new GuestHost.Pausing(disks, paused);
+      }
       case "reach" -> domain(GuestHost.Guest.class);
       case "resume" -> {
         paused = false;
@@ -39,36 +46,63 @@ class PausedGuestsTest {
     };
   }
 
-  private boolean isResumedMuchLater() {
-    for (int i = 0; i < 2 * PausedGuests.LAST_LOOKS; i++) {
+  /// Returns how often a guest is resumed that pauses again at once.
+  private int resumesIn(int looks) {
+    int resumes = 0;
+    for (int i = 0; i < looks; i++) {
+      paused = true;
+      guests.look(_ -> {});
+      resumes += paused ? 0 : 1;
+    }
+    return resumes;
+  }
+
+  private void runsForLong() {
+    for (int i = 0; i < 10 * PausedGuests.SELDOM; i++) {
       guests.look(_ -> {});
     }
-    paused = true;
-    guests.look(_ -> {});
-    return !paused;
   }
 
   @Test
-  void aGuestIsWatchedAsLongAsOneDiskIsIdle() {
-    connected.add("p/a");
-    assertThat(isResumedMuchLater()).isTrue();
+  void aGuestWithAnIdleDiskIsResumedAtOnce() {
+    runsForLong();
+    assertThat(resumesIn(1)).isOne();
   }
 
   @Test
-  void aLaterErrorLeavesItPausedUntilItsConnectionsEndAgain() {
-    connected.addAll(disks);
-    assertThat(isResumedMuchLater()).isFalse();
+  void anotherClientOfItsDiskOnlyDelaysThat() {
+    use = DiskUse.CONNECTED;
+    runsForLong();
+    assertThat(resumesIn(PausedGuests.SELDOM)).isOne();
+  }
+
+  @Test
+  void soDoesALibvirtThatIsAway() {
+    silent = true;
+    runsForLong();
+    silent = false;
+    assertThat(resumesIn(PausedGuests.SELDOM)).isOne();
+  }
+
+  @Test
+  void aRequestThatKeepsFailingIsRepeatedSeldom() {
+    assertThat(resumesIn(10 * PausedGuests.SELDOM)).isEqualTo(PausedGuests.SELDOM + 9);
+  }
+
+  @Test
+  void aGuestThatAwaitsItsResetStaysPaused() {
+    use = DiskUse.AWAITS_RESET;
+    assertThat(resumesIn(100)).isZero();
+  }
+
+  @Test
+  void aDomainIsLeftAloneUntilItHasLostAConnection() {
+    disks = List.of();
+    assertThat(resumesIn(1)).isZero();
+    disks = List.of("p/a");
+    assertThat(resumesIn(100)).isZero();
 
     guests.connectionsEnded();
-    guests.look(_ -> {});
-    assertThat(paused).isFalse();
-  }
-
-  @Test
-  void aDomainWithoutADiskOfThisServerStaysPaused() {
-    disks = List.of();
-    paused = true;
-    guests.look(_ -> {});
-    assertThat(paused).isTrue();
+    assertThat(resumesIn(1)).isOne();
   }
 }

@@ -25,4 +25,15 @@ record Domain(String name, LibvirtConnection connection, LibvirtDomain calls) {
   Definition now() throws LibvirtException {
     return Definition.parse(calls.xml(0));
   }
+
+  /// See [io.varve.engine.vm.RunningVm#isPausedByServer].
+  boolean isPausedByServer() throws LibvirtException {
+    if (!calls.isPausedByDiskError()) {
+      return false;
+    }
+    Definition now = now();
+    return calls.diskErrors(now.disks().size()).stream()
+        .allMatch(error ->
+            !error.noSpace() && now.disk(error.device()).flatMap(DefinedDisk::served).isPresent());
+  }
 }

@@ -108,8 +108,8 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public boolean isPausedByDiskError() throws VmException {
-    return answer(domain.calls()::isPausedByDiskError);
+  public boolean isPausedByServer() throws VmException {
+    return answer(domain::isPausedByServer);
   }
 
   @Override

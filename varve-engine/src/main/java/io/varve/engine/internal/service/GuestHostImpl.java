@@ -108,7 +108,7 @@ final class GuestHostImpl implements GuestHost {
   public Pausing pausing(String domain, Path socket) {
     return new Reached(domain)
         .ask(vm -> {
-          boolean paused = vm.isPausedByDiskError();
+          boolean paused = vm.isPausedByServer();
           return new Pausing(
               paused || !vm.waitsForServer() ? ServedGuests.inUse(vm, socket) : List.of(), paused);
         });
