@@ -62,7 +62,8 @@ public interface Disks {
 
   /// Gives a disk of the same pool another, free name. No file moves: on virtual storage the disk
   /// may be in use, its snapshots and clones stay as they are. An image on external storage keeps
-  /// its path, and must not be written meanwhile, because it says itself which disk it is.
+  /// its path, and must not be written meanwhile, because its header names the disk. Refused while
+  /// a client has the disk from `varve serve`.
   DiskView rename(DiskAddress disk, String newName);
 
   /// Sets the size that the guest sees, a positive multiple of 512 bytes.

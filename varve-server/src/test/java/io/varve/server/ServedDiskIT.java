@@ -220,4 +220,23 @@ class ServedDiskIT {
       }
     }
   }
+
+  @Test
+  void aDiskKeepsItsNameWhileAClientHasItOrWaitsForIt() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE).withDisk("b", SIZE);
+        NbdShell client = NbdShell.waiting(bed.server.socket(), "p/a")) {
+      client.run("write -P 1 0 64k");
+      assertThatThrownBy(() -> bed.verbs.disks().rename(at("a"), "old"))
+          .hasMessageContaining("by name");
+      bed.verbs.disks().rename(at("b"), "other");
+
+      bed.end();
+      assertThatThrownBy(() -> bed.verbs.disks().rename(at("a"), "old"))
+          .hasMessageContaining("by name");
+      try (DiskServer _ = bed.serving()) {
+        client.run("read -P 1 0 64k");
+        client.end();
+      }
+    }
+  }
 }

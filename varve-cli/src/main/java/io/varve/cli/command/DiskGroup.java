@@ -272,7 +272,9 @@ final class DiskGroup {
       description = {
         "Gives a disk another name in its pool. Its snapshots and clones stay as they are, and no",
         "file moves: a VM goes on with the path that it has. On virtual storage the disk may be in",
-        "use; on external storage the image says itself which disk it is, so stop its VM first.",
+        "use; on external storage the header of the image names the disk, so stop its VM first.",
+        "A VM asks 'varve serve' for its disk by name: detach the disk before, and attach it"
+            + " after.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk rename main/shop shop-old")

@@ -44,7 +44,7 @@ final class OpenDisk {
     return known;
   }
 
-  /// By which the NBD server knows its connections. It stays when the disk is renamed.
+  /// By which the NBD server knows its connections.
   String name() {
     return known.address().toString();
   }

@@ -121,6 +121,13 @@ public final class Verbs {
     waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
   }
 
+  /// See [WaitingClients#requireNameUnused].
+  public void requireNameUnused(Resolver.Found found) throws IOException {
+    // Returns once the server has closed a disk that its last client has just left.
+    runners.server();
+    waiting.requireNameUnused(found.disk().id());
+  }
+
   /// What a verb does to several disks under the locks of all.
   @FunctionalInterface
   public interface OnDisks<T> {

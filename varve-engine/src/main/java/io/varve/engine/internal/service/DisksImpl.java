@@ -264,6 +264,7 @@ final class DisksImpl implements Disks {
             disk.diskOnly(),
             found -> {
               parts.cloneLinked().requireFree(found.site(), List.of(newName));
+              parts.verbs().requireNameUnused(found);
               parts.rename().rename(found, newName);
               return parts.diskViews().of(parts.resolver().again(found.disk().id(), disk));
             });

@@ -74,6 +74,18 @@ public final class WaitingClients {
     }
   }
 
+  /// A client asks for its disk by name whenever it connects, and would get another disk or none.
+  ///
+  /// @throws BusyException if a client has the disk, or waits for it
+  public void requireNameUnused(UUID disk) throws IOException {
+    if (!note(runners.book().server().socket(), disk).isEmpty()) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "a client has this disk from varve serve, and asks for it by name after each restart",
+          "Shut its VM down, then try again while varve serve runs.");
+    }
+  }
+
   /// The first two lines that the server has noted of the clients of a disk; empty if there are
   /// none. With the host the VM has ended, too.
   ///
