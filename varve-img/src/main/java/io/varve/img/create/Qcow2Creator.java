@@ -7,6 +7,7 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.Storage;
 import io.varve.img.ImgException;
+import io.varve.img.open.FirstBlock;
 import io.varve.img.open.Images;
 import io.varve.img.open.Protocols;
 import java.io.IOException;
@@ -69,7 +70,7 @@ final class Qcow2Creator {
       try {
         Qcow2Create.create(file, data, judged(images, options));
         if (!data.capabilities().fixedSize()) {
-          RawCreator.writeFirst(data, data.size());
+          FirstBlock.write(data, data.size());
         }
         done = true;
       } finally {

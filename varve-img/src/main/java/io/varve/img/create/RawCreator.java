@@ -8,6 +8,7 @@ import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.Storage;
 import io.varve.img.ImgException;
 import io.varve.img.open.Failures;
+import io.varve.img.open.FirstBlock;
 import io.varve.img.open.Images;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// Makes a raw image: a file of that length.
 final class RawCreator {
   private static final int SECTOR = 512;
-  private static final int FIRST_BLOCK = 4096;
+
   private static final int PIECE = 1 << 20;
 
   private RawCreator() {}
@@ -45,7 +46,7 @@ final class RawCreator {
         case "falloc" -> {
           requirePossible(file, size);
           filled("preallocate new data", () -> file.reserve(0, size));
-          writeFirst(file, size);
+          FirstBlock.write(file, size);
         }
         case "full" -> {
           resize(file, size);
@@ -107,14 +108,7 @@ final class RawCreator {
 
   private static void empty(Storage file, long size) throws ImgException, IOException {
     resize(file, size);
-    writeFirst(file, size);
-  }
-
-  /// The first block is written: QEMU does so to learn the file's alignment from it later.
-  static void writeFirst(Storage file, long size) throws IOException {
-    if (size > 0) {
-      file.write(0, ByteBuffer.allocate(size < FIRST_BLOCK ? SECTOR : FIRST_BLOCK));
-    }
+    FirstBlock.write(file, size);
   }
 
   private static void requirePossible(Storage file, long size) throws ImgException, IOException {

@@ -10,6 +10,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.Geometry;
 import io.varve.image.qcow2.format.Limits;
 import io.varve.image.raw.RawLayer;
+import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.SlicedStorage;
 import io.varve.img.ImgException;
 import java.io.IOException;
@@ -58,7 +59,11 @@ public final class ImageResize {
               default -> "Failed to update the image size";
             };
       }
+      boolean empty = chain.top().storage() instanceof FileStorage file && file.size() == 0;
       chain.resize(total, ahead);
+      if (empty) {
+        FirstBlock.write(chain.top().storage(), total);
+      }
     } catch (BitmapException e) {
       ImgException failure = new ImgException(e.reason());
       String cure = e.cure();
