@@ -2,7 +2,9 @@
 package io.varve.img.open;
 
 import io.varve.image.CorruptImageException;
+import io.varve.image.words.CountsUnwritten;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 
@@ -25,8 +27,9 @@ public final class UnwrittenException extends IOException {
   /// As [#lines], for what an image threw when it was closed.
   public static List<String> linesOf(IOException failure, String reason) {
     String tables = "Failed to flush the L2 table cache: " + reason;
-    if (failure instanceof CorruptImageException) {
-      // Refused before anything was written: of the tables there is nothing to write.
+    if (failure instanceof CorruptImageException
+        || Arrays.stream(failure.getSuppressed()).anyMatch(CountsUnwritten.class::isInstance)) {
+      // Of the tables there is nothing to write.
       return List.of("Failed to flush the refcount block cache: " + reason);
     }
     return failure.getSuppressed().length == 0

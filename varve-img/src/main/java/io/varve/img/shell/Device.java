@@ -166,7 +166,7 @@ final class Device implements Closeable {
   }
 
   void discard(long offset, long length) throws IOException {
-    begin(true);
+    begin(mode.unmap());
     requireInside(offset, length);
     if (mode.unmap()) {
       chain.discard(GuestOffset.of(offset), length);

@@ -10,26 +10,48 @@ import java.util.random.RandomGenerator;
 final class RandomSession {
   private static final String[] CLUSTERS = {"512", "4k", "64k", "64k", "256k", "2M"};
 
+  private static final String[] EVENTS = {
+    "l1_update",
+    "l2_load",
+    "l2_update",
+    "l2_alloc_write",
+    "read_aio",
+    "write_aio",
+    "refblock_load",
+    "refblock_update_part",
+    "cluster_alloc",
+    "flush_to_disk"
+  };
+
   private final RandomGenerator random;
   private final List<String> lines = new ArrayList<>();
   private final int cluster;
   private final boolean compressible;
+  private final boolean failing;
   private long size;
+  private boolean lazy;
 
-  private RandomSession(RandomGenerator random) {
+  /// The call that is being made has a rule.
+  private boolean fails;
+
+  private RandomSession(RandomGenerator random, boolean failing) {
     this.random = random;
+    this.failing = failing;
     boolean old = random.nextInt(5) == 0;
     boolean extended = !old && random.nextInt(4) == 0;
-    String clusterSize = extended ? "16k" : CLUSTERS[random.nextInt(CLUSTERS.length)];
+    String clusterSize =
+        extended ? "16k" : failing ? "64k" : CLUSTERS[random.nextInt(CLUSTERS.length)];
     this.cluster = (int) bytes(clusterSize);
-    this.compressible = random.nextInt(3) != 0;
+    this.compressible = !failing && random.nextInt(3) != 0;
     this.size = Math.min(cluster * (3L + random.nextInt(60)), 24 << 20) + 512L * random.nextInt(9);
     create(old, extended, clusterSize);
   }
 
   /// @param steps calls of the tools
-  static Script script(RandomGenerator random, int steps) {
-    RandomSession session = new RandomSession(random);
+  /// @param failing a request to the file fails in every second call. Small clusters, compression
+  ///   and new sizes are left out then: docs/img.md has how failures differ there
+  static Script script(RandomGenerator random, int steps, boolean failing) {
+    RandomSession session = new RandomSession(random, failing);
     for (int i = 0; i < steps; i++) {
       session.step();
     }
@@ -47,6 +69,7 @@ final class RandomSession {
       options.append(",refcount_bits=").append(1 << random.nextInt(7));
     }
     if (!old && random.nextInt(4) == 0) {
+      lazy = true;
       options.append(",lazy_refcounts=on");
     }
     if (!old && random.nextInt(3) == 0) {
@@ -73,11 +96,26 @@ final class RandomSession {
     if (random.nextInt(8) == 0) {
       line.append(" -d ignore");
     }
+    fails = failing && random.nextBoolean();
     int commands = 1 + random.nextInt(4);
     for (int i = 0; i < commands; i++) {
-      line.append(" -c '").append(command()).append('\'');
+      line.append(" -c '").append(fails ? inOnePart() : command()).append('\'');
     }
-    lines.add(line + " a.qcow2");
+    String image = fails ? "blkdebug:" + rules() + ":a.qcow2" : "a.qcow2";
+    lines.add(line + " " + image);
+    if (fails && lazy) {
+      // Repairs a dirty image now: QEMU's repair would use up the next rule.
+      lines.add("qemu-io -c length a.qcow2");
+    }
+  }
+
+  /// Returns the name of their file.
+  private String rules() {
+    String name = "rules" + lines.size();
+    lines.add(
+        "lines %s '[inject-error]' 'event = \"%s\"' 'errno = \"28\"' 'once = \"on\"'"
+            .formatted(name, EVENTS[random.nextInt(EVENTS.length)]));
+    return name;
   }
 
   private String command() {
@@ -93,8 +131,25 @@ final class RandomSession {
       case 11 -> "map";
       case 12 -> "alloc " + range();
       case 13 -> "write -z -n " + range();
-      case 14 -> random.nextInt(4) == 0 ? resize() : "length";
+      case 14 -> !failing && random.nextInt(4) == 0 ? resize() : "length";
       default -> "aio_write -P " + pattern() + " " + range() + "' -c aio_flush -c 'flush";
+    };
+  }
+
+  /// A command that QEMU does not split: it has the parts of a request under way side by side.
+  private String inOnePart() {
+    long start = random.nextLong(size / cluster) * cluster;
+    int from = random.nextInt(cluster);
+    String whole = start + " " + cluster;
+    String part = (start + from) + " " + random.nextInt(1, cluster - from + 1);
+    return switch (random.nextInt(8)) {
+      case 0, 1 -> "write -P " + pattern() + " " + part;
+      case 2 -> "write -P " + pattern() + " " + whole;
+      case 3 -> "write -z " + whole;
+      case 4 -> "write -z -u " + whole;
+      case 5 -> "discard " + whole;
+      case 6 -> "read -P " + pattern() + " " + whole;
+      default -> "flush";
     };
   }
 

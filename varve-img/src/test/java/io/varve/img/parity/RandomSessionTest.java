@@ -20,7 +20,17 @@ class RandomSessionTest {
 
   @SeededTest(4)
   void everyStepIsAsTheRealToolDoesIt(Seed seed) throws IOException {
+    requireAlike(seed, false);
+  }
+
+  @SeededTest(2)
+  void aFailureLeavesWhatItLeavesWithTheRealTool(Seed seed) throws IOException {
+    requireAlike(seed, true);
+  }
+
+  private void requireAlike(Seed seed, boolean failing) throws IOException {
     Assumptions.assumeTrue(QemuTools.require().atLeast(10, 0), "the words of QEMU 10 are compared");
-    SmallestScript.requireAlike(RandomSession.script(seed.random(), STEPS), folder.toRealPath());
+    SmallestScript.requireAlike(
+        RandomSession.script(seed.random(), STEPS, failing), folder.toRealPath());
   }
 }

@@ -6,6 +6,7 @@ import io.varve.image.qcow2.metadata.FlushOrder;
 import io.varve.image.qcow2.metadata.WriteStage;
 import io.varve.image.storage.Storage;
 import io.varve.image.storage.StorageEvent;
+import io.varve.image.words.CountsUnwritten;
 import java.io.IOException;
 
 /// The order in which QEMU's two table caches reach the disk.
@@ -23,6 +24,7 @@ final class StepOrder extends FlushOrder {
   private final Storage storage;
   private final StepCache cache;
   private Waits waits = Waits.NOBODY;
+  private boolean lastTablesWritten;
 
   /// The refcount table is read next.
   StepOrder(Storage storage, StepCache cache) {
@@ -35,6 +37,9 @@ final class StepOrder extends FlushOrder {
   /// Before an entry refers to a cluster that was counted just now. Where the tables cannot be
   /// written, the counts wait on, and the next flush tells why.
   void beforeReference() {
+    if (countsLag()) {
+      return;
+    }
     try {
       if (waits == Waits.COUNTS) {
         flushTables();
@@ -159,6 +164,19 @@ final class StepOrder extends FlushOrder {
   @Override
   protected void commitReferences() throws IOException {
     flushTables();
+    lastTablesWritten = true;
+  }
+
+  @Override
+  public void finish() throws IOException {
+    try {
+      super.finish();
+    } catch (IOException e) {
+      if (lastTablesWritten) {
+        e.addSuppressed(new CountsUnwritten());
+      }
+      throw e;
+    }
   }
 
   @Override
