@@ -9,6 +9,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.RefusedException;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.server.client.RunningServer;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -237,6 +238,20 @@ class ServedDiskIT {
         client.run("read -P 1 0 64k");
         client.end();
       }
+    }
+  }
+
+  @Test
+  void aSnapshotOfAVmNamesTheDiskThatItLeavesOut() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE).withDisk("b", SIZE);
+        NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      client.run("write -P 1 0 64k");
+      bed.verbs.vms().add("vm", "serve:" + bed.sockets.resolve("varve-api.sock") + "#p/a,p/b");
+
+      assertThat(bed.verbs.vms().snapshot("vm", "s", VmSnapshotSpec.PLAIN).troubles())
+          .singleElement()
+          .asString()
+          .contains("'p/b' is left out");
     }
   }
 }

@@ -97,7 +97,12 @@ final class ServedVm implements RunningVm {
           "Leave --quiesce out. Or make it known by its monitor: varve vm remove NAME, then varve"
               + " vm add NAME --libvirt DOMAIN, or --qmp SOCKET.");
     }
-    return new SwitchOutcome(0, false, server.switchTo(layers));
+    List<String> leftOut =
+        only.stream()
+            .filter(disk -> !names().contains(disk))
+            .map(disk -> "Disk '" + disk + "' is left out: no client has it open.")
+            .toList();
+    return new SwitchOutcome(0, false, server.switchTo(layers), leftOut);
   }
 
   @Override
