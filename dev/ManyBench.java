@@ -160,7 +160,7 @@ final class ManyBench {
         "snapshot with %d MiB unflushed, %d times: pause of writes, median / worst; of reads"
             .formatted(unflushed, snapshots),
         b -> b.snapshots(unflushed, snapshots));
-    row(folder, "discard of 4 GiB: longest read, longest write; all of it", b -> b.discard());
+    row(folder, "discard of 4 GiB: longest read, longest write; all of it", b -> b.discards());
     row(folder, "4 KiB cached reads by 8 threads, over plain reads of the file", b -> b.cached());
     row(folder, "4 KiB write into a fresh overlay, one thread", b -> b.fresh());
   }
@@ -339,6 +339,13 @@ final class ManyBench {
     return new Caller(stop, size, seed, at -> disk.write(at, block.clear()));
   }
 
+  /// For the longest call. Callers at full speed take all processors of a small machine, and then
+  /// wait for the scheduler.
+  private static Caller paced(Caller caller) {
+    caller.pause = 100_000;
+    return caller;
+  }
+
   private String read() throws Exception {
     Path base = make(SIZE, null);
     try (Target full = new Disk(open(base), base)) {
@@ -378,8 +385,8 @@ final class ManyBench {
   private String calm() throws Exception {
     try (Target disk = filled(SIZE)) {
       AtomicBoolean stop = new AtomicBoolean();
-      Caller reader = reader(disk, stop, SIZE, 1);
-      Caller writer = writer(disk, stop, SIZE, 1);
+      Caller reader = paced(reader(disk, stop, SIZE, 1));
+      Caller writer = paced(writer(disk, stop, SIZE, 1));
       beside(() -> Thread.sleep(1000), stop, reader, writer);
       return "%.1f, %.1f ms".formatted(reader.longest(), writer.longest());
     }
@@ -447,8 +454,8 @@ final class ManyBench {
       try (Target disk = open(GIB, null)) {
         write(disk, 0, unflushed << 20);
         AtomicBoolean stop = new AtomicBoolean();
-        Caller writer = writer(disk, stop, (long) unflushed << 20, i);
-        Caller reader = reader(disk, stop, (long) unflushed << 20, i);
+        Caller writer = paced(writer(disk, stop, (long) unflushed << 20, i));
+        Caller reader = paced(reader(disk, stop, (long) unflushed << 20, i));
         long[] before = new long[2];
         beside(
             () -> {
@@ -469,7 +476,21 @@ final class ManyBench {
         .formatted(median(writes), longest(writes), median(reads), longest(reads));
   }
 
-  private String discard() throws Exception {
+  /// The median of each figure.
+  private String discards() throws Exception {
+    double[][] figures = new double[3][plain ? 1 : 5];
+    for (int i = 0; i < figures[0].length; i++) {
+      double[] one = discard();
+      for (int figure = 0; figure < one.length; figure++) {
+        figures[figure][i] = one[figure];
+      }
+      deleteAll(folder);
+    }
+    return "%.1f, %.1f ms; %.0f ms"
+        .formatted(median(figures[0]), median(figures[1]), median(figures[2]));
+  }
+
+  private double[] discard() throws Exception {
     long size = 4 * GIB + SIZE;
     try (Target disk = open(size, null)) {
       // One byte in each cluster: the file is as long as a full one, and mostly a hole.
@@ -478,8 +499,8 @@ final class ManyBench {
       }
       disk.flush();
       AtomicBoolean stop = new AtomicBoolean();
-      Caller reader = reader(disk, stop, size, 1);
-      Caller writer = writer(disk, stop, SIZE, 1);
+      Caller reader = paced(reader(disk, stop, size, 1));
+      Caller writer = paced(writer(disk, stop, SIZE, 1));
       double[] took = new double[1];
       beside(
           () -> {
@@ -491,7 +512,7 @@ final class ManyBench {
           stop,
           reader,
           writer);
-      return "%.1f, %.1f ms; %.0f ms".formatted(reader.longest(), writer.longest(), took[0]);
+      return new double[] {reader.longest(), writer.longest(), took[0]};
     }
   }
 
