@@ -61,6 +61,7 @@ final class ServeBench {
       // The one line that it logs, once all can be used.
       server.errorReader().readLine();
       System.out.println("| | a few layers, or one disk | more | ratio |\n|---|---|---|---|");
+      bench.depth(server);
       bench.clones();
       bench.snapshots();
       bench.groups();
@@ -155,6 +156,47 @@ final class ServeBench {
 
   private static String named(String name) {
     return "{\"name\":\"" + name + "\"}";
+  }
+
+  /// Before any other client has the disks.
+  private void depth(Process server) throws IOException, InterruptedException {
+    List<String> disks = List.of("p/flat", "p/deep");
+    double[] memory = new double[2];
+    ByteBuffer piece = ByteBuffer.allocateDirect(1 << 20);
+    for (int side = 0; side < 2; side++) {
+      NbdClient client = open(disks.get(side));
+      for (long at = 0; at < SIZE; at += piece.capacity()) {
+        client.read(at, piece.clear());
+      }
+      memory[side] = resident(server);
+      leave();
+    }
+    System.out.printf(
+        "| resident memory, once a client has read the whole disk | %.0f MiB | %.0f MiB | %.2f |%n",
+        memory[0], memory[1], memory[1] / memory[0]);
+    double[][] times = new double[2][rounds];
+    for (int i = 0; i < rounds; i++) {
+      for (int side = 0; side < 2; side++) {
+        long start = System.nanoTime();
+        open(disks.get(side));
+        times[side][i] = millis(start);
+        leave();
+      }
+    }
+    row("the first client connects and reads", times);
+  }
+
+  /// Gives the server time to close the disk.
+  private void leave() throws IOException, InterruptedException {
+    clients.removeLast().close();
+    Thread.sleep(100);
+  }
+
+  private static double resident(Process server) throws IOException {
+    return Files.readAllLines(Path.of("/proc/" + server.pid() + "/status")).stream()
+        .filter(line -> line.startsWith("VmRSS:"))
+        .mapToDouble(line -> Long.parseLong(line.replaceAll("\\D", "")) / 1024.0)
+        .sum();
   }
 
   private void clones() throws IOException {
