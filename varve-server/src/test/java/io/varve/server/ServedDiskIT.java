@@ -4,21 +4,33 @@ package io.varve.server;
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.EngineConfig;
 import io.varve.engine.RefusedException;
+import io.varve.engine.StepHook;
+import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.image.ImageInUseException;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import io.varve.server.client.RunningServer;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -252,6 +264,40 @@ class ServedDiskIT {
           .singleElement()
           .asString()
           .contains("'p/b' is left out");
+    }
+  }
+
+  @Test
+  void noOtherVerbOrWriterGetsAFrozenLayerBeforeItsRoleIsDurable() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
+        NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      client.run("write -P 1 0 64k");
+      Path old = bed.verbs.disks().path(at("a"));
+      List<Throwable> refusals = new CopyOnWriteArrayList<>();
+      try (Varve other =
+          Varve.open(
+              EngineConfig.of(bed.home, SqliteCatalog.open(bed.home.resolve("catalog.db")))
+                  .withLockWait(Duration.ofMillis(50)))) {
+        Runnable attempts =
+            () -> {
+              refusals.add(
+                  catchThrowable(
+                      () -> FileStorage.open(old, FileAccess.READ_WRITE, LockMode.WRITER).close()));
+              refusals.add(catchThrowable(() -> other.clones().fast(at("a@s"), "c")));
+            };
+        StepHook hook =
+            (_, step) -> {
+              if (step.equals("freeze")) {
+                CompletableFuture.runAsync(attempts).join();
+              }
+            };
+        try (Varve verbs = bed.engine(hook)) {
+          verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+        }
+      }
+
+      assertThat(refusals)
+          .hasExactlyElementsOfTypes(ImageInUseException.class, BusyException.class);
     }
   }
 }
