@@ -18,6 +18,9 @@ import picocli.CommandLine.Parameters;
       "Takes a disk from the running server. The disk stays as it is, and VMs can open its file",
       "again. One that has it open keeps it from going.",
       "",
+      "After --force a guest goes on as if the disk were unchanged. If you change the disk, shut",
+      "the VM down before you attach it again: else the guest damages it.",
+      "",
       "With --vm and --live the VM loses the disk: a guest that runs lets go of it, and the",
       "definition, if there is one, has it no more. Unmount it in the guest first.",
     },
@@ -29,7 +32,7 @@ final class DetachAction extends Action {
 
   @Option(
       names = "--force",
-      description = "takes it from a VM that has it open: the VM waits for it, then gets errors")
+      description = "takes it from a VM that has it open: the VM waits until it is attached again")
   boolean force;
 
   @Option(
@@ -61,6 +64,9 @@ final class DetachAction extends Action {
       lines.add(line(defined));
     }
     session.answer(shape, lines);
+    if (force) {
+      session.note("! if you change the disk, shut its VM down before you attach it again");
+    }
   }
 
   private String detached(List<String> servedBy) {

@@ -221,7 +221,7 @@ class InsideCommandsTest {
     assertThatThrownBy(() -> running.detach("a", false))
         .isInstanceOf(NotFoundException.class)
         .hasMessageContaining("'p/a' was not attached by that name")
-        .hasMessageContaining("p, p/a?*");
+        .hasMessageContaining("as a part of: p.");
     assertThatThrownBy(() -> running.attach("p/*")).hasMessageContaining("varve serve 'p/*'");
     assertThat(running.detach("p/a?*", false)).isEmpty();
     assertThat(running.detach("p", false)).isEmpty();

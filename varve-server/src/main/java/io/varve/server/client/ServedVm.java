@@ -17,9 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The disks that clients of a server have open, as the engine sees the disks of a VM.
 final class ServedVm implements RunningVm {
-  private static final String CURE =
-      "Shut the VM down. A disk that was attached by its own name can also be taken from it: varve"
-          + " detach DISK --force.";
+  private static final String CURE = "Shut the VM down, then try again.";
 
   /// Layers that a chain in the server may have. Nothing there nests as deep as the chain.
   private static final int DEEPEST = Integer.MAX_VALUE;

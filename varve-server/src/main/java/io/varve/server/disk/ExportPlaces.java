@@ -139,7 +139,7 @@ public final class ExportPlaces {
     if (words.contains(word)) {
       return word;
     }
-    String cure = "Detach a word that is served: " + String.join(", ", words) + ".";
+    String cure = "Detach one of these: " + String.join(", ", words) + ".";
     if (Offers.isPattern(word)) {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND, "'" + word + "' was not attached by that name", cure);
@@ -149,7 +149,10 @@ public final class ExportPlaces {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
           "'" + address + "' was not attached by that name",
-          offers.has(address) ? cure : "It is not served.");
+          offers.has(address)
+              ? "It is served as a part of: %s. While no client has it, a VM can open its file all the same."
+                  .formatted(String.join(", ", offers.wordsFor(address)))
+              : "It is not served.");
     }
     return address.toString();
   }
