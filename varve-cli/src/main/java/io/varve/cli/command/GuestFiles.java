@@ -77,20 +77,30 @@ final class GuestFiles implements Closeable {
     }
   }
 
-  /// Gives debugfs a command.
-  ///
-  /// @throws UsageException if there is no such file
+  /// One word of a command of debugfs.
+  static String quoted(String word) {
+    return '"' + word.replace("\"", "\"\"") + '"';
+  }
+
+  /// Gives debugfs a command. Its errors are part of the answer: it ends with 0 all the same.
   String tell(String command) throws IOException {
-    String text = reader.must("-R", command, file() + "?offset=" + start);
-    // The first line is the name of the program. It tells errors, and ends with 0 all the same.
-    String answer = text.substring(text.indexOf('\n') + 1);
-    if (answer.contains("File not found by ext2_lookup")) {
-      throw new UsageException(
-          answer.lines().findFirst().orElse("").replace("File not found by ext2_lookup", "").strip()
-              + " there is no such file in the snapshot",
-          "list the folder above it");
+    return run("-R", command);
+  }
+
+  /// Gives debugfs several commands, as a script.
+  String tell(List<String> commands) throws IOException {
+    Path script = Files.createTempFile("varve-files", null);
+    try {
+      return run("-f", Files.write(script, commands).toString());
+    } finally {
+      Files.delete(script);
     }
-    return answer;
+  }
+
+  private String run(String option, String value) throws IOException {
+    String text = reader.must(option, value, file() + "?offset=" + start);
+    // The first line is the name of the program.
+    return text.substring(text.indexOf('\n') + 1);
   }
 
   @Override

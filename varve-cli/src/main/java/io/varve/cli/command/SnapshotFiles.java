@@ -28,6 +28,11 @@ import picocli.CommandLine.Parameters;
           + " and",
       "no server is needed. What the guest had in its journal only is missing.",
       "",
+      "A listing marks folders with /, links with @, fifos with |, sockets with = and devices with"
+          + " #.",
+      "A link is copied as a link; one within PATH is followed in the guest. The copy of a folder",
+      "leaves out fifos, sockets and devices.",
+      "",
       "For other file systems, attach the snapshot and give its NBD address to a program that"
           + " knows",
       "them, such as guestfish.",
@@ -40,8 +45,6 @@ import picocli.CommandLine.Parameters;
 final class SnapshotFiles extends Action {
   private static final int SUPER = 1024;
   private static final int MAGIC = 56;
-  private static final int TYPE = 0170000;
-  private static final int FOLDER = 0040000;
 
   @Parameters(index = "0", paramLabel = "DISK@NAME")
   String snapshot = "";
@@ -58,12 +61,10 @@ final class SnapshotFiles extends Action {
       description = "that of the partition table, where several have such a file system")
   @Nullable Integer partition;
 
-  private record Entry(String name, boolean folder, long size) {}
-
   @Override
   void run(Session session) throws IOException {
     DiskAddress address = DiskAddress.parseSnapshot(snapshot);
-    if (!path.startsWith("/") || path.indexOf('"') >= 0 || path.indexOf('\n') >= 0) {
+    if (!path.startsWith("/")) {
       throw new UsageException("'%s' is no full path".formatted(path), "write it from the root: /");
     }
     long start = fileSystem(session.varve(), address);
@@ -109,19 +110,14 @@ final class SnapshotFiles extends Action {
   }
 
   private void list(Session session, GuestFiles files) throws IOException {
-    List<Entry> entries = new ArrayList<>();
-    for (String line : files.tell("ls -p \"" + path + "\"").lines().toList()) {
-      // /inode/mode/user/group/name/size/
-      String[] parts = line.split("/", -1);
-      if (parts.length == 8 && !parts[5].equals(".") && !parts[5].equals("..")) {
-        boolean folder = (Integer.parseInt(parts[2], 8) & TYPE) == FOLDER;
-        entries.add(new Entry(parts[5], folder, parts[6].isEmpty() ? 0 : Long.parseLong(parts[6])));
-      }
-    }
+    GuestFolders folders = new GuestFolders(files);
+    GuestFile found = folders.find(path);
+    List<GuestFile> entries =
+        found.isFolder() ? folders.list(List.of(found)).getFirst() : List.of(found);
     Table table = new Table(Column.left("NAME"), Column.right("SIZE"));
     entries.forEach(each ->
         table.row(
-            each.name + (each.folder ? "/" : ""), each.folder ? "" : session.size(each.size)));
+            each.name() + each.kind().mark, each.isFolder() ? "" : session.size(each.size())));
     session.answer(
         Shapes.shape()
             .with("snapshot", snapshot)
@@ -131,9 +127,10 @@ final class SnapshotFiles extends Action {
                 entries.stream()
                     .map(each ->
                         Shapes.shape()
-                            .with("name", each.name)
-                            .with("folder", each.folder)
-                            .with("size", each.size))
+                            .with("name", each.name())
+                            .with("folder", each.isFolder())
+                            .with("kind", each.kind().word())
+                            .with("size", each.size()))
                     .toList()),
         table,
         path + " is empty");
@@ -141,28 +138,20 @@ final class SnapshotFiles extends Action {
 
   private void copy(Session session, GuestFiles files, Path target) throws IOException {
     Path whole = target.toAbsolutePath();
-    if (Files.exists(whole)) {
-      throw new UsageException(target + " is there already", "name a new file with --to");
+    List<String> leftOut = new GuestCopy(files).copy(path, whole);
+    List<String> lines = new ArrayList<>();
+    lines.add("copied %s of %s to %s".formatted(path, snapshot, target));
+    if (Files.isSymbolicLink(whole)) {
+      lines.add(
+          "  it is a link; for the content, copy the guest's " + Files.readSymbolicLink(whole));
     }
-    if (files.tell("stat \"" + path + "\"").contains("Type: directory")) {
-      copyFolder(files, whole);
-    } else {
-      files.tell("dump -p \"%s\" \"%s\"".formatted(path, whole));
-    }
+    leftOut.forEach(each -> lines.add("  left out, as it has no content: " + each));
     session.answer(
-        Shapes.shape().with("snapshot", snapshot).with("path", path).with("to", whole.toString()),
-        "copied %s of %s to %s".formatted(path, snapshot, target));
-  }
-
-  /// debugfs puts a folder into another one, under its own name.
-  private void copyFolder(GuestFiles files, Path target) throws IOException {
-    Path name = Path.of(path).getFileName();
-    Path into = name == null ? target : target.resolveSibling(target.getFileName() + ".part");
-    Files.createDirectory(into);
-    files.tell("rdump \"%s\" \"%s\"".formatted(path, into));
-    if (name != null) {
-      Files.move(into.resolve(name), target);
-      Files.delete(into);
-    }
+        Shapes.shape()
+            .with("snapshot", snapshot)
+            .with("path", path)
+            .with("to", whole.toString())
+            .with("leftOut", leftOut),
+        lines);
   }
 }

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -16,18 +18,46 @@ import org.junit.jupiter.api.io.TempDir;
 class SnapshotFilesIT {
   @TempDir Path folder;
 
-  @Test
-  void singleFilesComeOutOfASnapshot() throws IOException {
-    Path files = Files.createDirectories(folder.resolve("files/etc"));
+  private Path files;
+  private Path out;
+  private Cli varve;
+
+  @BeforeEach
+  void fill() throws IOException {
+    files = Files.createDirectories(folder.resolve("files/etc"));
     Files.writeString(files.resolve("old name"), "as it was");
+    out = folder.resolve("out");
+  }
+
+  private Path image() throws IOException {
     Path image = folder.resolve("ext.raw");
     ToolRun.of(List.of("truncate", "-s", "16M", image.toString())).ok();
     ToolRun.of(List.of("mke2fs", "-q", "-d", files.getParent().toString(), image.toString())).ok();
-    Cli varve = new Cli(folder.resolve("home"));
+    return image;
+  }
+
+  private void snapshot(Path image) throws IOException {
+    varve = new Cli(folder.resolve("home"));
     varve.ok("pool", "create", "main", folder.resolve("pool").toString());
     varve.ok("disk", "import", "shop", image.toString(), "--format", "raw");
     varve.ok("snapshot", "create", "shop@then");
+  }
 
+  private String list(String path) throws IOException {
+    return varve.ok("snapshot", "files", "shop@then", path, "-H", "-p").out();
+  }
+
+  private String copy(String path, Path to) throws IOException {
+    return varve.ok("snapshot", "files", "shop@then", path, "--to", to.toString()).out();
+  }
+
+  private String refusal(String path, Path to) throws IOException {
+    return varve.run("snapshot", "files", "shop@then", path, "--to", to.toString()).err();
+  }
+
+  @Test
+  void singleFilesComeOutOfASnapshot() throws IOException {
+    snapshot(image());
     assertThat(varve.ok("snapshot", "files", "shop@then", "/etc", "-H", "-p").out())
         .isEqualTo("old name\t9\n");
     Path file = folder.resolve("copy");
@@ -36,5 +66,62 @@ class SnapshotFilesIT {
     Path all = folder.resolve("all");
     varve.ok("snapshot", "files", "shop@then", "/etc", "--to", all.toString());
     assertThat(all.resolve("old name")).hasContent("as it was");
+  }
+
+  @Test
+  void aLinkStaysALink() throws IOException {
+    Path outside = folder.resolve("x".repeat(80));
+    Files.createSymbolicLink(files.resolve("link"), outside);
+    snapshot(image());
+    copy("/etc/link", out);
+    assertThat(Files.readSymbolicLink(out)).isEqualTo(outside);
+    assertThat(refusal("/etc/old name", out)).contains("is there already");
+    assertThat(outside).doesNotExist();
+    assertThat(list("/etc")).contains("link@\t");
+  }
+
+  @Test
+  void linksWithinAPathLeadToFilesOfTheGuest() throws IOException {
+    Files.createSymbolicLink(files.resolve("here"), Path.of("/etc"));
+    Files.createSymbolicLink(files.resolve("loop"), Path.of("loop"));
+    snapshot(image());
+    assertThat(refusal("/etc/loop/x", out)).contains("symbolic links");
+    copy("/etc/here/../.", out);
+    assertThat(out.resolve("etc/old name")).hasContent("as it was");
+    assertThat(list("/etc/here/old name")).isEqualTo("old name\t9\n");
+    assertThat(list("/lost+found")).isEmpty();
+  }
+
+  @Test
+  void whatCannotBeCopiedIsNamed() throws IOException {
+    ToolRun.of(List.of("mkfifo", files.resolve("pipe").toString())).ok();
+    snapshot(image());
+    assertThat(refusal("/etc/pipe", out)).contains("is a fifo");
+    assertThat(refusal("/etc/old name", out.resolve("below"))).contains("no folder");
+    assertThat(copy("/", out)).contains("left out", "/etc/pipe");
+  }
+
+  @Test
+  void aNameMayHaveQuotesAndLines() throws IOException {
+    Files.writeString(files.resolve("a\"b\nc"), "odd");
+    snapshot(image());
+    Path to = Files.createDirectory(folder.resolve("d\"e")).resolve("f");
+    copy("/etc/a\"b\nc", to);
+    assertThat(to).hasContent("odd");
+    assertThat(list("/etc")).contains("a\"b");
+  }
+
+  @Test
+  void aDamagedFolderIsNotCopiedThroughItsLink() throws IOException {
+    Path outside = folder.resolve("outside");
+    Files.createSymbolicLink(files.resolve("twin-1"), outside);
+    Files.writeString(files.resolve("twin-2"), "of the guest");
+    Path image = image();
+    String bytes = Files.readString(image, StandardCharsets.ISO_8859_1);
+    snapshot(
+        Files.writeString(image, bytes.replace("twin-2", "twin-1"), StandardCharsets.ISO_8859_1));
+    String refusal = refusal("/etc", out);
+    assertThat(outside).doesNotExist();
+    assertThat(refusal).contains("damaged");
   }
 }

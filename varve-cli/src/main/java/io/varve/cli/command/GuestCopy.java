@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.cli.UsageException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/// Copies a file, link or folder of a guest to the host. A link stays a link.
+record GuestCopy(GuestFiles files) {
+  /// Returns the paths that it left out: devices, fifos and sockets.
+  ///
+  /// @param target a full path
+  List<String> copy(String path, Path target) throws IOException {
+    Path above = target.getParent();
+    if (above == null || Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
+      throw new UsageException(target + " is there already", "name a new file with --to");
+    }
+    if (!Files.isDirectory(above)) {
+      throw new UsageException("there is no folder " + above, "make it first");
+    }
+    GuestFile source = new GuestFolders(files).find(path);
+    if (!source.hasContent()) {
+      throw new UsageException(
+          "%s is a %s, and has no content to copy".formatted(path, source.kind().word()),
+          "name a file, a link or a folder");
+    }
+    List<String> leftOut = source.isFolder() ? survey(source, path) : List.of();
+    dump(source, Files.createTempDirectory(above, ".varve-files"), target);
+    return leftOut;
+  }
+
+  /// Finds what debugfs would skip in silence, and refuses a tree that would lead it astray.
+  private List<String> survey(GuestFile top, String path) throws IOException {
+    List<String> leftOut = new ArrayList<>();
+    Set<Long> seen = new HashSet<>();
+    Map<GuestFile, String> level = Map.of(top, path.replaceFirst("/+$", ""));
+    while (!level.isEmpty()) {
+      Map<GuestFile, String> next = new LinkedHashMap<>();
+      var listings = new GuestFolders(files).list(List.copyOf(level.keySet())).iterator();
+      for (String folder : level.values()) {
+        Map<String, GuestFile.Kind> names = new HashMap<>();
+        for (GuestFile each : listings.next()) {
+          String place = folder + "/" + each.name();
+          // debugfs would write through a link of the same name, and never leave a ring of folders.
+          boolean behindLink = names.put(each.name(), each.kind()) == GuestFile.Kind.LINK;
+          if (behindLink || each.name().isEmpty() || (each.isFolder() && !seen.add(each.inode()))) {
+            throw GuestFolders.damaged(place + " is there twice");
+          }
+          if (each.isFolder()) {
+            next.put(each, place);
+          } else if (!each.hasContent()) {
+            leftOut.add(place);
+          }
+        }
+      }
+      level = next;
+    }
+    return leftOut;
+  }
+
+  /// debugfs puts its copy into a folder, under the name by which it was asked.
+  private void dump(GuestFile source, Path into, Path target) throws IOException {
+    String answer =
+        files.tell("rdump " + source.handle() + " " + GuestFiles.quoted(into.toString()));
+    Path made = into.resolve(source.handle());
+    boolean there = Files.exists(made, LinkOption.NOFOLLOW_LINKS);
+    if (there) {
+      move(made, target);
+    }
+    Files.delete(into);
+    // Only root may give files away.
+    String error =
+        answer
+            .lines()
+            .filter(line -> line.matches("\\w+: .*") && !line.contains("while changing ownership"))
+            .findFirst()
+            .orElse("");
+    if (!there || !error.isEmpty()) {
+      throw new IOException("the copy %s is not whole: %s".formatted(target, error));
+    }
+  }
+
+  /// Linux moves a folder only for a user that may write to it.
+  private static void move(Path from, Path to) throws IOException {
+    if (Files.isDirectory(from, LinkOption.NOFOLLOW_LINKS)) {
+      var mode = Files.getPosixFilePermissions(from);
+      Files.setAttribute(from, "unix:mode", 0700);
+      Files.setPosixFilePermissions(Files.move(from, to), mode);
+    } else {
+      Files.move(from, to);
+    }
+  }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import java.util.Locale;
+
+/// An entry of a folder in a guest's file system.
+record GuestFile(long inode, String name, Kind kind, long size) {
+  enum Kind {
+    FILE(""),
+    FOLDER("/"),
+    LINK("@"),
+    FIFO("|"),
+    SOCKET("="),
+    DEVICE("#");
+
+    /// Follows the name in a listing.
+    final String mark;
+
+    Kind(String mark) {
+      this.mark = mark;
+    }
+
+    static Kind of(int mode) {
+      return switch (mode & 0170000) {
+        case 0100000 -> FILE;
+        case 0040000 -> FOLDER;
+        case 0120000 -> LINK;
+        case 0010000 -> FIFO;
+        case 0140000 -> SOCKET;
+        default -> DEVICE;
+      };
+    }
+
+    String word() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  boolean isFolder() {
+    return kind == Kind.FOLDER;
+  }
+
+  boolean hasContent() {
+    return kind == Kind.FILE || kind == Kind.FOLDER || kind == Kind.LINK;
+  }
+
+  boolean isDots() {
+    return name.equals(".") || name.equals("..");
+  }
+
+  /// Names it for debugfs.
+  String handle() {
+    return "<" + inode + ">";
+  }
+}

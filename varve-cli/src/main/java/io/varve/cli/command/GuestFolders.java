@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.cli.UsageException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/// Reads the folders of a guest.
+record GuestFolders(GuestFiles files) {
+  /// `/inode/mode/user/group/name/size/`. A name may have several lines.
+  private static final Pattern ENTRY =
+      Pattern.compile("/(\\d{1,10})/([0-7]{6})/-?\\d+/-?\\d+/([^/]*)/(\\d{0,18})/\n");
+
+  /// debugfs repeats each command of a script before its answer.
+  private static final Pattern ECHO = Pattern.compile("(?:\\A|(?<=/\n)\n)debugfs: ls -p <\\d+>\n");
+
+  /// Follows the links on the way within the guest, but not a link at the end.
+  ///
+  /// @throws UsageException if there is no such file
+  GuestFile find(String path) throws IOException {
+    int last = path.lastIndexOf('/') + 1;
+    String name = last == path.length() ? "." : path.substring(last);
+    String above = path.substring(0, last).replaceAll("/+", "/") + ".";
+    String answer = files.tell("ls -p " + GuestFiles.quoted(above));
+    if (answer.startsWith(above + ": ")) {
+      String why = answer.substring(above.length() + 1).strip();
+      throw missing(path, why.contains("not found") ? "" : ": " + why);
+    }
+    return entries(answer).stream()
+        .filter(each -> each.name().equals(name))
+        .findFirst()
+        .orElseThrow(() -> missing(path, ""));
+  }
+
+  private static UsageException missing(String path, String why) {
+    return new UsageException(
+        path + ": there is no such file in the snapshot" + why, "list the folder above it");
+  }
+
+  /// The entries of each folder, by one run of debugfs.
+  List<List<GuestFile>> list(List<GuestFile> folders) throws IOException {
+    String[] answers =
+        ECHO.split(files.tell(folders.stream().map(each -> "ls -p " + each.handle()).toList()), -1);
+    List<List<GuestFile>> all = new ArrayList<>();
+    for (int i = 1; i < answers.length; i++) {
+      all.add(entries(answers[i]).stream().filter(each -> !each.isDots()).toList());
+    }
+    if (all.size() != folders.size()) {
+      throw damaged(answers[0]);
+    }
+    return all;
+  }
+
+  private static List<GuestFile> entries(String answer) throws IOException {
+    List<GuestFile> entries = new ArrayList<>();
+    Matcher entry = ENTRY.matcher(answer);
+    while (entry.lookingAt()) {
+      long inode = Long.parseLong(entry.group(1));
+      // 0 marks a free place.
+      if (inode != 0) {
+        GuestFile.Kind kind = GuestFile.Kind.of(Integer.parseInt(entry.group(2), 8));
+        entries.add(
+            new GuestFile(inode, entry.group(3), kind, Long.parseLong("0" + entry.group(4))));
+      }
+      entry.region(entry.end(), answer.length());
+    }
+    String rest = answer.substring(entry.regionStart());
+    if (!rest.isBlank()) {
+      throw damaged(rest);
+    }
+    return entries;
+  }
+
+  static IOException damaged(String what) {
+    return new IOException(
+        "the file system in the snapshot is damaged (%s); run e2fsck on a clone"
+            .formatted(what.strip().lines().findFirst().orElse("")));
+  }
+}
