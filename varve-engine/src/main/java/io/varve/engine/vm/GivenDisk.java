@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.UUID;
 
 /// A disk that Varve's server gives to VMs, over NBD on a unix socket.
 ///
@@ -20,6 +23,13 @@ public record GivenDisk(String name, Path socket, List<Path> files) {
   ///
   /// @param name by which a client asks for it
   public static String nodeOf(String name) {
-    return "varve-" + Integer.toHexString(name.hashCode());
+    UUID digest = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
+    // QEMU takes 31 characters.
+    return "varve-" + HexFormat.of().toHexDigits(digest.getLeastSignificantBits());
+  }
+
+  /// The names that Varve may have given it in a VM that runs. Earlier versions gave the short one.
+  public List<String> nodes() {
+    return List.of(nodeOf(name), "varve-" + Integer.toHexString(name.hashCode()));
   }
 }

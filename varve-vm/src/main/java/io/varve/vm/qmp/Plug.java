@@ -33,7 +33,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
           "Shut the VM down, and start it with what is printed without --vm.");
     }
     String node = GivenDisk.nodeOf(given.name());
-    close(node);
+    closeUnused();
     open(node);
     try {
       new Slots(monitor).add(node);
@@ -85,6 +85,12 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     }
   }
 
+  private void closeUnused() throws VmException {
+    for (String node : given.nodes()) {
+      close(node);
+    }
+  }
+
   private void close(String node) throws VmException {
     try {
       monitor.ask("blockdev-del", "node-name", node);
@@ -103,7 +109,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
             "the guest has the disk's file open as %s, and not the server's disk".formatted(file),
             "Shut the VM down, then try again.");
       }
-      close(GivenDisk.nodeOf(given.name()));
+      closeUnused();
       return null;
     }
     String device = there.get().disk().device();
@@ -132,7 +138,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
           "Let it go on, then try again.");
     }
     // A guest that had to be given a disk runs without it.
-    if (disk.first() && !device.equals(GivenDisk.nodeOf(given.name()))) {
+    if (disk.first() && !given.nodes().contains(device)) {
       throw new VmException(
           device + " is the first disk of the VM, and its guest may run from it",
           "Shut the VM down, then try again.");

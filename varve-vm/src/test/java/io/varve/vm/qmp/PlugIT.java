@@ -121,4 +121,24 @@ class PlugIT {
       assertThat(BlockNodes.of(monitor).served()).hasSize(1);
     }
   }
+
+  @Test
+  void aDiskWithTheShortNodeNameIsGivenBack() throws IOException {
+    String node = "varve-" + Integer.toHexString(NAME.hashCode());
+    GuestSetup setup =
+        Q35.withArguments(
+            "-device",
+            "virtio-scsi-pci",
+            "-blockdev",
+            "driver=nbd,node-name=%s,server.type=unix,server.path=%s,export=%s"
+                .formatted(node, disk.socket(), NAME),
+            "-device",
+            "scsi-hd,id=%s,drive=%s".formatted(node, node));
+    try (QemuGuest guest = QemuGuest.start(setup)) {
+      try (RunningVm vm = connect(guest)) {
+        assertThat(vm.unplug(disk)).isEqualTo(node);
+      }
+      requireNoNode(guest);
+    }
+  }
 }
