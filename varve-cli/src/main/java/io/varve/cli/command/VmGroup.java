@@ -61,7 +61,9 @@ final class VmGroup {
         index = "1",
         arity = "0..1",
         paramLabel = "ADDRESS",
-        description = "in the place of an option: qmp:SOCKET or libvirt:DOMAIN")
+        description =
+            "in the place of an option: qmp:SOCKET or libvirt:DOMAIN; or"
+                + " serve:API-SOCKET#POOL/DISK,... for disks of varve serve, without a monitor")
     @Nullable String address;
 
     @Option(

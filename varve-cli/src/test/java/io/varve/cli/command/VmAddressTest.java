@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.varve.cli.UsageException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
 
 class VmAddressTest {
   @Test
@@ -35,5 +36,11 @@ class VmAddressTest {
     assertThatExceptionOfType(UsageException.class)
         .isThrownBy(() -> VmAddress.of("/run/shop.qmp", null, null))
         .matches(e -> e.cure().contains("--qmp SOCKET"));
+  }
+
+  @Test
+  void theHelpNamesEachKindOfAddress() {
+    assertThat(new CommandLine(new VmGroup.Add()).getUsageMessage())
+        .contains("qmp:", "libvirt:", "serve:");
   }
 }
