@@ -203,7 +203,8 @@ class ServedDiskIT {
         client.run("write -P 2 0 64k");
         assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
             .isInstanceOf(RefusedException.class)
-            .hasMessageContaining("a client of varve serve has disk 'p/a' open");
+            .hasMessageContaining("a client of varve serve has disk 'p/a' open")
+            .hasMessageContaining("varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET");
       }
       bed.verbs.snapshots().revert(at("a@s"), null);
       try (NbdShell client = new NbdShell(bed.uri("p/a"))) {

@@ -82,8 +82,8 @@ final class UsedDisks {
         return "varve vm revert " + vm.name() + "@" + target + " --restart";
       }
     }
-    return "varve vm add NAME %s#%s, then varve vm revert NAME@%s --restart"
-        .formatted(parts.runners().book().server().address(), disk, target);
+    return "varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET. Then: varve vm revert NAME@%s --restart"
+        .formatted(target);
   }
 
   /// @throws ImageInUseException again, where no known VM has the disk
