@@ -48,7 +48,13 @@ final class InsideCommands implements Commands {
             outer.environment(),
             outer.clock());
     Root root = new Root(terminal, varve);
-    return new Ready(root, CommandTree.commandLine(root, verb.toArray(String[]::new)), out, err);
+    // A value of a request stands for itself, even "--help", "--" and "@file".
+    CommandLine parser =
+        CommandTree.commandLine(root, verb.toArray(String[]::new))
+            .setAllowOptionsAsOptionParameters(true)
+            .setEndOfOptionsDelimiter("\0")
+            .setExpandAtFiles(false);
+    return new Ready(root, parser, out, err);
   }
 
   private Ready take(List<String> verb) {

@@ -227,4 +227,22 @@ class InsideCommandsTest {
     assertThat(running.detach("p", false)).isEmpty();
     assertThat(running.exports()).isEmpty();
   }
+
+  @Test
+  void aTextIsNeverAnOption() throws IOException {
+    int number = 0;
+    for (String text : List.of("--help", "-h", "--home=/x", "true", "false", "--", "@x", "")) {
+      Map<String, String> body = Map.of("name", "s" + number++, "description", text);
+      post("/pools/p/disks/a/snapshots", body, 201);
+      String shown = get("/pools/p/disks/a/snapshots/" + body.get("name")).body();
+      Object kept = JsonText.object(JsonText.object(shown).get("remark")).get("description");
+      assertThat(kept == null ? "" : kept).isEqualTo(text);
+    }
+  }
+
+  @Test
+  void aValueNamesNoFileOfArguments() throws IOException {
+    Path words = Files.writeString(folder.resolve("words"), "8M");
+    post("/pools/p/disks", Map.of("name", "b", "size", "@" + words), 400);
+  }
 }

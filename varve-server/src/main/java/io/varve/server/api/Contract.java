@@ -43,9 +43,19 @@ final class Contract {
       Pattern path,
       List<String> names,
       @Nullable List<String> command,
-      Map<String, String> options,
+      Map<String, Option> options,
       Set<String> fields,
       int status) {}
+
+  /// @param flag the option takes no value: a request turns it on or off
+  record Option(String name, boolean flag) {
+    List<String> words(String value) {
+      if (flag && value.equals("false")) {
+        return List.of();
+      }
+      return List.of(flag && value.equals("true") ? name : name + "=" + value);
+    }
+  }
 
   /// A route with the values of a request.
   record Found(Route route, Map<String, String> values) {}
@@ -83,7 +93,7 @@ final class Contract {
       from = place.end();
     }
     regex.append(Pattern.quote(path.substring(from)));
-    Map<String, String> options = new LinkedHashMap<>();
+    Map<String, Option> options = new LinkedHashMap<>();
     Map<String, @Nullable Object> fields = fields(operation);
     for (Map.Entry<String, @Nullable Object> field : fields.entrySet()) {
       addOption(options, field.getKey(), map(field.getValue()));
@@ -112,9 +122,11 @@ final class Contract {
   }
 
   private static void addOption(
-      Map<String, String> options, String name, Map<String, @Nullable Object> of) {
+      Map<String, Option> options, String name, Map<String, @Nullable Object> of)
+      throws IOException {
     if (of.get("x-option") instanceof String option) {
-      options.put(name, option);
+      Object type = map(of.getOrDefault("schema", of)).get("type");
+      options.put(name, new Option(option, "boolean".equals(type)));
     }
   }
 
@@ -178,12 +190,12 @@ final class Contract {
       words.add(filled(word, values));
     }
     given.forEach((name, value) -> {
-      String option = route.options.get(name);
+      Option option = route.options.get(name);
       if (option == null && !route.fields.contains(name)) {
         throw new IllegalArgumentException(route.id + " takes no '" + name + "'");
       }
-      if (option != null && !value.equals("false")) {
-        words.add(value.equals("true") ? option : option + "=" + value);
+      if (option != null) {
+        words.addAll(option.words(value));
       }
     });
     return words;
