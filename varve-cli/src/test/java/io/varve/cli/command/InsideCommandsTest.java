@@ -245,4 +245,14 @@ class InsideCommandsTest {
     Path words = Files.writeString(folder.resolve("words"), "8M");
     post("/pools/p/disks", Map.of("name", "b", "size", "@" + words), 400);
   }
+
+  @Test
+  void aDiskShrinksOnlyWhereTheRequestAllowsIt() throws IOException {
+    String path = "/api/v1/pools/p/disks/a/size";
+    for (boolean shrink : List.of(false, true)) {
+      ServerCall.Answer answer =
+          api.send("PUT", path, JsonText.of(Map.of("size", "4M", "shrink", shrink)));
+      assertThat(answer.status() == 200).as(answer.body()).isEqualTo(shrink);
+    }
+  }
 }
