@@ -5,7 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.server.client.RunningServer;
+import io.varve.server.client.ServeLink;
 import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -57,6 +62,23 @@ class ApiRequestTest {
         assertThat(running.exports()).as(word).isEmpty();
       }
       assertThatThrownBy(() -> running.detach("x*", false)).hasMessageContaining("'x*'");
+    }
+  }
+
+  @Test
+  void aWrongMethodIsAnsweredWithTheRightOnes() throws IOException {
+    try (ServerBed bed = new ServerBed(folder);
+        SocketChannel channel =
+            SocketChannel.open(UnixDomainSocketAddress.of(bed.sockets.resolve(ServeLink.SOCKET)))) {
+      channel.write(
+          StandardCharsets.UTF_8.encode(
+              "DELETE /api/v1/pools HTTP/1.1\r\nHost: varve\r\nConnection: close\r\n\r\n"));
+      assertThat(
+              new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8))
+          .startsWith("HTTP/1.1 405")
+          .contains("Allow: GET, POST\r\n");
+      assertThat(bed.call("POST", "/metrics", "{}").status()).isEqualTo(405);
+      assertThat(bed.call("GET", "/api/v1/none", null).status()).isEqualTo(404);
     }
   }
 }

@@ -74,9 +74,7 @@ public final class Api implements HttpServerRequestHandler {
     ServerCall.workFor(socket, this::answer, own);
     Reply reply = answer(() -> read(request));
     ClassicHttpResponse response = new BasicClassicHttpResponse(reply.status());
-    if (reply.location() != null) {
-      response.setHeader("Location", reply.location());
-    }
+    reply.headers().forEach(response::setHeader);
     response.setEntity(
         new StringEntity(
             reply.body(), ContentType.parse(reply.type()).withCharset(StandardCharsets.UTF_8)));
@@ -142,14 +140,18 @@ public final class Api implements HttpServerRequestHandler {
 
   private Reply route(Request request) throws IOException {
     String path = request.path();
-    if (path.equals("/metrics") && request.method().equals("GET")) {
-      return Reply.text(Metrics.TYPE, metrics.text());
+    if (path.equals("/metrics")) {
+      return request.method().equals("GET")
+          ? Reply.text(Metrics.TYPE, metrics.text())
+          : Reply.wrongMethod(request, List.of("GET"));
     }
-    Contract.Found found =
-        path.startsWith(V1 + "/")
-            ? contract.find(request.method(), path.substring(V1.length()))
-            : null;
+    String within = path.startsWith(V1 + "/") ? path.substring(V1.length()) : "";
+    Contract.Found found = contract.find(request.method(), within);
     if (found == null) {
+      List<String> allowed = contract.methods(within);
+      if (!allowed.isEmpty()) {
+        return Reply.wrongMethod(request, allowed);
+      }
       return Reply.problem(
           404,
           "not-found",

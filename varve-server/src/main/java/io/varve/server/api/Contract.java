@@ -173,6 +173,15 @@ final class Contract {
     return null;
   }
 
+  /// @param path behind `/api/v1`
+  List<String> methods(String path) {
+    return routes.stream()
+        .filter(route -> route.path.matcher(path).matches())
+        .map(Route::method)
+        .distinct()
+        .toList();
+  }
+
   /// What would be typed.
   ///
   /// @throws IllegalArgumentException if a value is missing, unknown, or would be read as an option

@@ -17,7 +17,7 @@ final class Replies {
   static Reply of(Commands.Outcome outcome, int good) throws IOException {
     // Some commands answer by their code too, and print what they found.
     if (outcome.code() == 0 || outcome.err().isBlank()) {
-      return new Reply(good, "application/json", outcome.out(), null);
+      return new Reply(good, "application/json", outcome.out(), Map.of());
     }
     Map<String, @Nullable Object> error = JsonText.object(outcome.err());
     String code = String.valueOf(error.get("code"));

@@ -7,26 +7,34 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.server.client.JsonText;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// An answer.
-///
-/// @param location of what was made, or null
-record Reply(int status, String type, String body, @Nullable String location) {
+record Reply(int status, String type, String body, Map<String, String> headers) {
   private static final String JSON = "application/json";
 
   static Reply json(int status, Object value) {
-    return new Reply(status, JSON, JsonText.of(value), null);
+    return new Reply(status, JSON, JsonText.of(value), Map.of());
   }
 
   static Reply text(String type, String text) {
-    return new Reply(200, type, text, null);
+    return new Reply(200, type, text, Map.of());
   }
 
   Reply at(String place) {
-    return new Reply(status, type, body, place);
+    return with("Location", place);
+  }
+
+  private Reply with(String header, String value) {
+    return new Reply(status, type, body, Map.of(header, value));
+  }
+
+  static Reply wrongMethod(Request request, List<String> allowed) {
+    String detail = request.path() + " takes no " + request.method();
+    return problem(405, "usage", detail, "Use " + String.join(" or ", allowed) + ".")
+        .with("Allow", String.join(", ", allowed));
   }
 
   /// An error as RFC 9457 has it.
@@ -43,7 +51,7 @@ record Reply(int status, String type, String body, @Nullable String location) {
     if (!cure.isEmpty()) {
       problem.put("cure", cure);
     }
-    return new Reply(status, "application/problem+json", JsonText.of(problem), null);
+    return new Reply(status, "application/problem+json", JsonText.of(problem), Map.of());
   }
 
   static Reply problem(VarveException e) {
