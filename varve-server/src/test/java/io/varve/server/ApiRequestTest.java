@@ -81,4 +81,18 @@ class ApiRequestTest {
       assertThat(bed.call("GET", "/api/v1/none", null).status()).isEqualTo(404);
     }
   }
+
+  @Test
+  void wrongJsonIsExplainedInPlainWords() throws IOException {
+    try (ServerBed bed = new ServerBed(folder)) {
+      for (String body : List.of("{", "{\"a\":NaN}", "{/**/}", "[}")) {
+        assertThat(bed.call("POST", "/api/v1/exports", body).body())
+            .containsPattern("\"this is no JSON: see line 1, column \\d+\"");
+      }
+      for (String body : List.of("[".repeat(2000), "9".repeat(30))) {
+        assertThat(bed.call("POST", "/api/v1/exports", body).body())
+            .contains("too deep, or has a value that is too large");
+      }
+    }
+  }
 }

@@ -15,6 +15,9 @@ import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.exc.InputCoercionException;
+import tools.jackson.core.exc.StreamConstraintsException;
 import tools.jackson.core.json.JsonFactory;
 
 /// JSON as maps, lists, texts, numbers, booleans and null. Jackson bounds length and depth.
@@ -47,8 +50,13 @@ public final class JsonText {
         throw new WrongJsonException("something follows the JSON value");
       }
       return value;
+    } catch (StreamConstraintsException | InputCoercionException e) {
+      throw new WrongJsonException("the JSON is too deep, or has a value that is too large", e);
     } catch (JacksonException e) {
-      throw new WrongJsonException("this is no JSON: " + e.getOriginalMessage(), e);
+      TokenStreamLocation at = e.getLocation();
+      String where =
+          at == null ? "" : ": see line " + at.getLineNr() + ", column " + at.getColumnNr();
+      throw new WrongJsonException("this is no JSON" + where, e);
     }
   }
 
