@@ -95,4 +95,20 @@ class ApiRequestTest {
       }
     }
   }
+
+  @Test
+  void aRelativePathIsRefused() throws IOException {
+    try (ServerBed bed = new ServerBed(folder)) {
+      String[][] relative = {
+        {"/pools/p/disks/a/exports", "{\"file\":\"out\"}"},
+        {"/pools/p/disks/a/exports?file=out", "{}"},
+        {"/pools", "{\"name\":\"q\",\"folder\":\"q\"}"},
+        {"/vms", "{\"name\":\"v\",\"address\":\"qmp:v.sock\"}"},
+      };
+      for (String[] each : relative) {
+        assertThat(bed.call("POST", "/api/v1" + each[0], each[1]).body())
+            .contains("\"status\":400", "needs a full path");
+      }
+    }
+  }
 }

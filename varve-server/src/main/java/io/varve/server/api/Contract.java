@@ -203,11 +203,25 @@ final class Contract {
       if (option == null && !route.fields.contains(name)) {
         throw new IllegalArgumentException(route.id + " takes no '" + name + "'");
       }
+      requireFullPath(name, value);
       if (option != null) {
         words.addAll(option.words(value));
       }
     });
     return words;
+  }
+
+  /// The working folder of the server means nothing to a client.
+  private static void requireFullPath(String name, String value) {
+    boolean relative =
+        switch (name) {
+          case "file", "folder" -> !value.startsWith("/");
+          case "address" -> value.matches("(qmp|serve):[^/].*");
+          default -> false;
+        };
+    if (relative) {
+      throw new IllegalArgumentException("'%s' needs a full path, not '%s'".formatted(name, value));
+    }
   }
 
   /// A field that is null is none.
