@@ -2,10 +2,14 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
+import java.io.File;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -16,6 +20,9 @@ import java.util.Set;
 
 /// Copies a file, link or folder of a guest to the host. A link stays a link.
 record GuestCopy(GuestFiles files) {
+  /// With `inline_data`, debugfs pads shorter files to so many bytes.
+  private static final int IN_INODE = 60;
+
   /// Returns the paths that it left out: devices, fifos and sockets.
   ///
   /// @param target a full path
@@ -33,16 +40,42 @@ record GuestCopy(GuestFiles files) {
           "%s is a %s, and has no content to copy".formatted(path, source.kind().word()),
           "name a file, a link or a folder");
     }
-    List<String> leftOut = source.isFolder() ? survey(source, path) : List.of();
+    String top = path.replaceFirst("/+$", "");
+    Map<String, GuestFile> small = new HashMap<>(Map.of(top, source));
+    List<String> leftOut = source.isFolder() ? survey(source, top, small) : List.of();
     dump(source, Files.createTempDirectory(above, ".varve-files"), target);
+    for (var each : small.entrySet()) {
+      unpad(new File(target + each.getKey().substring(top.length())), each.getValue());
+    }
     return leftOut;
   }
 
+  private static void unpad(File copy, GuestFile source) throws IOException {
+    // Names in another encoding may look alike, and one of them may be a link.
+    boolean exact = copy.getPath().chars().allMatch(c -> c < 128);
+    if (!exact || source.kind() != GuestFile.Kind.FILE || copy.length() != IN_INODE) {
+      return;
+    }
+    Path file = copy.toPath();
+    var before = Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+    if (before.isRegularFile()) {
+      Files.setAttribute(file, "unix:mode", 0600);
+      try (FileChannel open = FileChannel.open(file, StandardOpenOption.WRITE)) {
+        open.truncate(source.size());
+      }
+      Files.setLastModifiedTime(file, before.lastModifiedTime());
+      Files.setPosixFilePermissions(file, before.permissions());
+    }
+  }
+
   /// Finds what debugfs would skip in silence, and refuses a tree that would lead it astray.
-  private List<String> survey(GuestFile top, String path) throws IOException {
+  ///
+  /// @param small gets the files that debugfs may pad, by their paths
+  private List<String> survey(GuestFile top, String path, Map<String, GuestFile> small)
+      throws IOException {
     List<String> leftOut = new ArrayList<>();
     Set<Long> seen = new HashSet<>();
-    Map<GuestFile, String> level = Map.of(top, path.replaceFirst("/+$", ""));
+    Map<GuestFile, String> level = Map.of(top, path);
     while (!level.isEmpty()) {
       Map<GuestFile, String> next = new LinkedHashMap<>();
       var listings = new GuestFolders(files).list(List.copyOf(level.keySet())).iterator();
@@ -59,6 +92,8 @@ record GuestCopy(GuestFiles files) {
             next.put(each, place);
           } else if (!each.hasContent()) {
             leftOut.add(place);
+          } else if (each.size() < IN_INODE) {
+            small.put(place, each);
           }
         }
       }

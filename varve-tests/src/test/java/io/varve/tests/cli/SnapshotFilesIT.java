@@ -30,9 +30,22 @@ class SnapshotFilesIT {
   }
 
   private Path image() throws IOException {
+    return image("^inline_data");
+  }
+
+  private Path image(String features) throws IOException {
     Path image = folder.resolve("ext.raw");
     ToolRun.of(List.of("truncate", "-s", "16M", image.toString())).ok();
-    ToolRun.of(List.of("mke2fs", "-q", "-d", files.getParent().toString(), image.toString())).ok();
+    ToolRun.of(
+            List.of(
+                "mke2fs",
+                "-q",
+                "-O",
+                features,
+                "-d",
+                files.getParent().toString(),
+                image.toString()))
+        .ok();
     return image;
   }
 
@@ -123,5 +136,14 @@ class SnapshotFilesIT {
     String refusal = refusal("/etc", out);
     assertThat(outside).doesNotExist();
     assertThat(refusal).contains("damaged");
+  }
+
+  @Test
+  void aFileThatLiesInItsInodeKeepsItsLength() throws IOException {
+    snapshot(image("inline_data"));
+    copy("/etc/", out);
+    copy("/etc/old name", out.resolve("single"));
+    assertThat(out.resolve("old name")).hasSize(9);
+    assertThat(out.resolve("single")).hasSize(9);
   }
 }
