@@ -67,7 +67,7 @@
          tests than it gives back. Modules with long loops or racing threads keep it. -->
     <varve.test.args>-XX:TieredStopAtLevel=1</varve.test.args>
     <!-- JVMs that share the test classes of a module: many tests wait for a disk or for a process. -->
-    <varve.forks>2</varve.forks>
+    <varve.forks>3</varve.forks>
     <!-- One printed seed reproduces a run; 0 or less means: each test chooses for itself. -->
     <varve.seed/>
     <varve.iterations/>
