@@ -9,7 +9,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/// What the server does without being asked: it runs the jobs that wait on layers of open disks,
+/// What the server does without being asked: it runs the jobs that wait on layers of served disks,
 /// resets, resumes or thaws guests that a killed program has left, and notes that it lives.
 final class Upkeep {
   private static final Duration JOBS = Duration.ofSeconds(2);

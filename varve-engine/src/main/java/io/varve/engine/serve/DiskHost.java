@@ -6,9 +6,8 @@ import io.varve.engine.Varve;
 import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
-import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// What an engine offers to the program that serves its disks. Any thread; throws
@@ -44,11 +43,25 @@ public interface DiskHost {
   /// disk is closed.
   HeldDisk open(DiskAddress source);
 
-  /// Runs the jobs that wait on layers of these open disks or their relatives. Other programs
+  /// What the server does with a disk.
+  enum Use {
+    /// It is open for writing.
+    OPEN,
+    /// It is closed, and its VM gets it from the server.
+    RESTING,
+    /// A client reads one of its snapshots. A VM may open the disk's file at any time.
+    READ,
+    /// It is closed, but a guest may come back to it, or writes are still to be put back.
+    AWAITED,
+    /// Nothing. A VM may open the disk's file at any time.
+    NONE
+  }
+
+  /// Runs the jobs that wait on layers of the server's disks or their relatives. Other programs
   /// cannot end a merge beneath a long chain that is open here.
   ///
   /// @param log gets a line for each family whose jobs could not be run
-  void runJobs(Set<UUID> disks, Consumer<String> log);
+  void runJobs(Function<Known, Use> uses, Consumer<String> log);
 
   /// Notes in the home folder where the server is reached, so that verbs of other programs with
   /// this home find it. Null takes the note away.

@@ -15,6 +15,7 @@ import io.varve.nbd.NbdServer;
 import io.varve.nbd.Peer;
 import io.varve.server.disk.PausedGuests.DiskUse;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -191,13 +192,24 @@ public final class ServedDisks implements Exports {
     }
   }
 
-  /// Runs the jobs that wait on layers of disks that clients have open.
+  /// Runs the jobs that wait on layers of served disks.
   public void runJobs(Consumer<String> log) {
+    var read = open.keySet().stream().map(key -> key.split("@", 2)[0]).collect(Collectors.toSet());
     host.runJobs(
-        openNow().stream()
-            .filter(disk -> disk.unflushed() != null)
-            .map(disk -> disk.held().disk())
-            .collect(Collectors.toSet()),
+        disk -> {
+          if (openNow(disk.key()) != null) {
+            return DiskHost.Use.OPEN;
+          }
+          if (resets.keeps(disk.key()) || Files.exists(notes.about(disk.key()))) {
+            return DiskHost.Use.AWAITED;
+          }
+          // A pool that is served as a whole may have disks that VMs open as files.
+          boolean hadClient = meters.containsKey(disk.key()) && offers.has(disk.address());
+          if (hadClient || offers.words().contains(disk.address().toString())) {
+            return DiskHost.Use.RESTING;
+          }
+          return read.contains(disk.key()) ? DiskHost.Use.READ : DiskHost.Use.NONE;
+        },
         log);
   }
 

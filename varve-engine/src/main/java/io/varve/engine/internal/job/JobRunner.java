@@ -267,6 +267,19 @@ public final class JobRunner {
     return !running.isEmpty();
   }
 
+  /// True if a job of the family runs and has not noted yet which layers it holds.
+  boolean isBeginning(UUID pool, UUID family) throws IOException {
+    for (JobRow row : context.read(tx -> tx.jobsOfFamily(pool, family))) {
+      if (row.state() == JobState.RUNNING) {
+        String run = Args.decode(row.args()).textOrNull("run");
+        if ((run == null || run.isEmpty()) && !abandoned(row)) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
   private boolean holdsActive(JobRow row) {
     String run = Args.decode(row.args()).textOrNull("run");
     if (run == null || run.isEmpty()) {

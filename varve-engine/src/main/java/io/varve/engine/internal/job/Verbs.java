@@ -261,12 +261,14 @@ public final class Verbs {
       try {
         return verb.run();
       } catch (ImageInUseException e) {
+        boolean beginning = false;
         for (Map.Entry<UUID, PoolSite> each : families.entrySet()) {
+          beginning |= jobs.isBeginning(each.getValue().row().id(), each.getKey());
           asked |= jobs.standAside(each.getValue().row().id(), each.getKey());
         }
         Runners.Server server = runners.server();
         boolean again = server == Runners.Server.OPENS || moving && server == Runners.Server.RESTS;
-        if (i >= attempts || !again && !asked) {
+        if (i >= attempts || !again && !asked && !beginning) {
           throw e;
         }
         moving = server == Runners.Server.OPENS;

@@ -238,8 +238,19 @@ public final class FlattenJob implements JobKind {
     job.save(job.args().with("run", run.top().id()).with("open", true));
     run.requireSeen();
     job.step("move");
+    long[] unflushed = {0};
     try {
-      merge.run(0, (bytes, _, _) -> job.moved(bytes));
+      merge.run(
+          0,
+          (bytes, _, _) -> {
+            unflushed[0] += bytes;
+            // A client that wants the disk waits for the last flush.
+            if (unflushed[0] >= MergeJob.CHECKPOINT) {
+              unflushed[0] = 0;
+              run.keptLayer().flush();
+            }
+            job.moved(bytes);
+          });
     } catch (CancellationException | JobWaitException e) {
       run.keptLayer().flush();
       run.cutTail();

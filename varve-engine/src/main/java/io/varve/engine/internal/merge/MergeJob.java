@@ -50,7 +50,7 @@ public final class MergeJob implements JobKind {
   static final String NAME = "merge";
 
   private static final int MOST_ROUNDS = 64;
-  private static final long CHECKPOINT = 256L << 20;
+  static final long CHECKPOINT = 256L << 20;
 
   private final Context context;
   private final MergeCommit commit;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.Parts;
@@ -16,14 +17,17 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// Opens disks for the server.
 final class DiskHostImpl implements DiskHost {
+  /// Each waits as long as a verb waits for a lock.
+  private static final int MOST_ATTEMPTS = 12;
+
   private final Parts parts;
   private final GivenDisks given;
   private final ServedJobs jobs;
@@ -77,7 +81,7 @@ final class DiskHostImpl implements DiskHost {
 
   @Override
   public HeldDisk open(DiskAddress source) {
-    HeldDiskImpl disk = parts.verbs().opening(source, found -> open(found, source));
+    HeldDiskImpl disk = openBesideJobs(source);
     UUID unmapped = disk.opened().unmapped();
     if (unmapped != null) {
       // The next one to open it need not walk.
@@ -85,6 +89,20 @@ final class DiskHostImpl implements DiskHost {
       new SideMaps(parts.context()).catchUp(found.site(), found.disk().family(), unmapped);
     }
     return disk;
+  }
+
+  /// A job flushes before it makes room. On a slow store that must not cost a VM its start.
+  private HeldDiskImpl openBesideJobs(DiskAddress source) {
+    for (int attempt = 1; true; attempt++) {
+      try {
+        return parts.verbs().opening(source, found -> open(found, source));
+      } catch (BusyException e) {
+        UUID family = Problems.guard(() -> parts.resolver().disk(source).disk().family());
+        if (attempt == MOST_ATTEMPTS || !jobs.isAtWork(family)) {
+          throw e;
+        }
+      }
+    }
   }
 
   private HeldDiskImpl open(Resolver.Found found, DiskAddress source) throws IOException {
@@ -96,8 +114,8 @@ final class DiskHostImpl implements DiskHost {
   }
 
   @Override
-  public void runJobs(Set<UUID> disks, Consumer<String> log) {
-    jobs.run(disks, log);
+  public void runJobs(Function<Known, Use> uses, Consumer<String> log) {
+    jobs.run(uses, log);
   }
 
   @Override

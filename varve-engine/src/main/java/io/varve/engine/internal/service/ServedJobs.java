@@ -1,78 +1,135 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobRunner;
+import io.varve.engine.internal.merge.JobLayers;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Run;
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.NodeRole;
+import io.varve.engine.serve.DiskHost.Known;
+import io.varve.engine.serve.DiskHost.Use;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
-/// Runs the jobs of the families that the server has open. While no job waits, a call costs one
+/// Runs the jobs of the families that the server has disks of. While no job waits, a call costs one
 /// look at the books, however many disks are open.
 final class ServedJobs {
   /// A run writes to the books also where no job can go on. So without a change there is one a
   /// minute.
   private static final long TRY_AGAIN = 60_000;
 
-  /// Jobs of a family, and the layers that they work at.
+  /// Jobs of a family, and all that decides whether they can go on.
   ///
-  /// @param disk name of one of its open disks
-  private record Waiting(String disk, List<LayerRow> layers, List<UUID> jobs) {}
+  /// @param disks those that the server uses, by key
+  private record Waiting(Map<String, Use> disks, List<LayerRow> layers, Map<UUID, JobState> jobs) {
+    boolean isOpen() {
+      return disks.containsValue(Use.OPEN);
+    }
+  }
 
-  private record Tried(Waiting waiting, long millis) {}
+  /// @param due when the next run is, unless something changes
+  private record Seen(Waiting waiting, long due) {}
 
   private final Context context;
   private final JobRunner jobs;
 
-  /// The last run, by family. Guarded by this.
-  private final Map<UUID, Tried> tried = new HashMap<>();
+  /// By family. Guarded by this.
+  private final Map<UUID, Seen> seen = new HashMap<>();
+
+  private volatile @Nullable UUID atWork;
 
   ServedJobs(Context context, JobRunner jobs) {
     this.context = context;
     this.jobs = jobs;
   }
 
-  synchronized void run(Set<UUID> disks, Consumer<String> log) {
-    Map<UUID, Waiting> families =
-        disks.isEmpty() ? Map.of() : Problems.guard(() -> context.read(tx -> waiting(tx, disks)));
-    tried.keySet().retainAll(families.keySet());
-    families.forEach((family, now) -> {
-      Tried last = tried.get(family);
-      if (last != null && last.waiting.equals(now) && context.now() < last.millis + TRY_AGAIN) {
-        return;
-      }
-      tried.put(family, new Tried(now, context.now()));
+  /// True while jobs of this family run here.
+  boolean isAtWork(UUID family) {
+    return family.equals(atWork);
+  }
+
+  synchronized void run(Function<Known, Use> uses, Consumer<String> log) {
+    Map<UUID, List<JobRow>> ready =
+        Problems.guard(() -> context.read(tx -> tx.jobs())).stream()
+            .filter(job -> job.state().ready())
+            .collect(Collectors.groupingBy(JobRow::family));
+    seen.keySet().retainAll(ready.keySet());
+    ready.forEach((family, rows) -> {
       try {
-        Problems.guard(() -> jobs.runAll(job -> job.family().equals(family)));
+        Problems.guard(() -> runIfDue(family, waiting(family, rows, uses)));
       } catch (VarveException e) {
-        log.accept("jobs of %s: %s".formatted(now.disk, e.reason()));
+        log.accept("jobs of %s: %s".formatted(rows.getFirst().subject(), e.reason()));
       }
     });
   }
 
-  private static Map<UUID, Waiting> waiting(CatalogTx tx, Set<UUID> disks) {
-    Map<UUID, List<UUID>> ready =
-        tx.jobs().stream()
-            .filter(job -> job.state().ready())
-            .collect(
-                Collectors.groupingBy(
-                    JobRow::family, Collectors.mapping(JobRow::id, Collectors.toList())));
-    Map<UUID, Waiting> families = new HashMap<>();
-    ready.forEach((family, ids) ->
-        tx.disksOfFamily(family).stream()
-            .filter(disk -> disks.contains(disk.id()))
-            .findFirst()
-            .ifPresent(disk ->
-                families.put(family, new Waiting(disk.name(), tx.layersOfFamily(family), ids))));
-    return families;
+  private Set<UUID> runIfDue(UUID family, Waiting now) throws IOException {
+    if (!isDue(family, now) || now.disks.isEmpty() || now.disks.containsValue(Use.AWAITED)) {
+      return Set.of();
+    }
+    seen.put(family, new Seen(now, context.now() + TRY_AGAIN));
+    atWork = family;
+    try {
+      return jobs.runAll(
+          job -> job.family().equals(family) && (now.isOpen() || !locksVmOut(job, now)));
+    } finally {
+      atWork = null;
+    }
+  }
+
+  /// Closed disks wait for the next call: a client may be connecting again, or a command may be
+  /// about to run its own job.
+  private boolean isDue(UUID family, Waiting now) {
+    Seen last = seen.get(family);
+    if (last != null && last.waiting.equals(now)) {
+      return context.now() >= last.due;
+    }
+    seen.put(family, new Seen(now, 0));
+    return now.isOpen();
+  }
+
+  /// A job makes room for a client of the server, but not for a QEMU that opens the file itself.
+  private boolean locksVmOut(JobRow job, Waiting now) {
+    return context.read(tx -> JobLayers.of(tx, job)).stream()
+        .map(Run::top)
+        .filter(top -> top.role() == NodeRole.ACTIVE)
+        .anyMatch(top -> now.disks.get(top.disk().toString()) != Use.RESTING);
+  }
+
+  private Waiting waiting(UUID family, List<JobRow> rows, Function<Known, Use> uses) {
+    Map<String, Use> used = new HashMap<>();
+    context.read(tx -> disks(tx, family)).forEach(disk -> used.put(disk.key(), uses.apply(disk)));
+    used.values().removeIf(use -> use == Use.NONE);
+    return new Waiting(
+        used,
+        context.read(tx -> tx.layersOfFamily(family)),
+        rows.stream().collect(Collectors.toMap(JobRow::id, JobRow::state)));
+  }
+
+  private static List<Known> disks(CatalogTx tx, UUID family) {
+    List<Known> disks = new ArrayList<>();
+    for (DiskRow disk : tx.disksOfFamily(family)) {
+      tx.pool(disk.pool())
+          .map(pool -> DiskAddress.disk(pool.name(), disk.name()))
+          .ifPresent(address -> disks.add(new Known(address, disk.id().toString())));
+    }
+    return disks;
   }
 }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.merge;
+
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.JobRow;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Plan;
+import io.varve.engine.internal.tree.Run;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+
+/// The layers that a job would work at, by the tree as it is.
+public final class JobLayers {
+  private JobLayers() {}
+
+  /// Empty for a job that has nothing to move.
+  public static List<Run> of(CatalogTx tx, JobRow job) {
+    return switch (job.kind()) {
+      case MergeJob.NAME -> merged(tx, job.family(), Args.decode(job.args()));
+      case FlattenJob.NAME -> flattened(tx, Args.decode(job.args()).id("disk"));
+      default -> List.of();
+    };
+  }
+
+  private static List<Run> merged(CatalogTx tx, UUID family, Args args) {
+    Set<UUID> wanted = MergeQueue.layers(args);
+    Plan plan = Plan.of(Family.of(tx.layersOfFamily(family)), wanted, MergeQueue.intoClones(args));
+    return plan.runs().stream().filter(run -> run.holds(wanted)).toList();
+  }
+
+  private static List<Run> flattened(CatalogTx tx, UUID id) {
+    try {
+      return tx.disk(id).stream()
+          .map(disk -> FlattenPlan.of(Family.read(tx, disk.family()), disk).run())
+          .toList();
+    } catch (RefusedException _) {
+      return List.of();
+    }
+  }
+}

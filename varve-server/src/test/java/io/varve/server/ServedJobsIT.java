@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server;
+
+import static io.varve.server.ServerBed.at;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.JobView;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.testkit.QemuTools;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Jobs on the disks of a server. It has a process of its own, since image locks tell processes
+/// apart.
+@Tag("interop")
+class ServedJobsIT {
+  @TempDir Path folder;
+  private ServerBed bed;
+  private ServerProcess server;
+
+  @BeforeEach
+  void start() throws IOException {
+    bed = new ServerBed(folder).withDisk("a", 8 << 20);
+    try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      client.run("write -P 1 0 4M");
+    }
+    bed.verbs.snapshots().create(at("a"), "base", SnapshotKindChoice.AUTO);
+    bed.verbs.clones().fast(at("a@base"), "c");
+    bed.server.places().attach("p/c");
+    bed.end();
+    server = new ServerProcess(bed.home, bed.sockets);
+  }
+
+  @AfterEach
+  void end() throws IOException {
+    server.close();
+    bed.close();
+  }
+
+  private void await(String job, JobState state) throws InterruptedException {
+    for (int i = 0; i < 400 && bed.verbs.jobs().show(job).state() != state; i++) {
+      Thread.sleep(50);
+    }
+    JobView view = bed.verbs.jobs().show(job);
+    assertThat(view.state()).as(view.toString()).isEqualTo(state);
+  }
+
+  /// Reads the open disk, which leaves a merge into its active layer.
+  private JobView leaveMerge(NbdShell client) throws IOException {
+    client.run("write -P 2 0 64k");
+    assertThat(bed.read("c", 0)).isEqualTo(2);
+    client.run("write -P 3 64k 64k");
+    return bed.verbs.jobs().list("p", false).getFirst();
+  }
+
+  @Test
+  void aMergeEndsWhenTheClientHasLeft() throws Exception {
+    JobView merge;
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      merge = leaveMerge(client);
+    }
+    await(merge.shortId(), JobState.DONE);
+    assertThat(bed.read("c", 0)).isEqualTo(2);
+    assertThat(bed.read("c", 65536)).isEqualTo(3);
+    QemuTools.require().check(bed.verbs.disks().path(at("c")));
+  }
+
+  @Test
+  void aJobMakesRoomForAClient() throws Exception {
+    String job = bed.verbs.clones().flatten(at("c")).toString();
+    bed.verbs.jobs().limit(job, 1024);
+    await(job, JobState.RUNNING);
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      client.run("read -P 1 0 4M");
+      client.run("write -P 2 0 4k");
+      bed.verbs.jobs().limit(job, 0);
+    }
+    await(job, JobState.DONE);
+    assertThat(bed.read("c", 0)).isEqualTo(2);
+    assertThat(bed.read("c", 4096)).isEqualTo(1);
+  }
+
+  @Test
+  void aDiskThatAVmMayOpenAsAFileIsLeftAlone() throws Exception {
+    bed.verbs.clones().fast(at("a@base"), "file");
+    String left = bed.verbs.clones().flatten(at("file")).toString();
+    await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
+    assertThat(bed.verbs.jobs().show(left).state()).isEqualTo(JobState.QUEUED);
+  }
+}
