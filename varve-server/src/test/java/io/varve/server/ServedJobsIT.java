@@ -10,6 +10,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -92,5 +93,35 @@ class ServedJobsIT {
     String left = bed.verbs.clones().flatten(at("file")).toString();
     await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
     assertThat(bed.verbs.jobs().show(left).state()).isEqualTo(JobState.QUEUED);
+  }
+
+  @Test
+  void aCloneIsFlattenedBeneathItsClient() throws Exception {
+    try (NbdShell client = NbdShell.waiting(bed.server.socket(), "p/c")) {
+      client.run("write -P 2 0 4k");
+      client.run("write -z 1M 1M");
+      String job = bed.verbs.clones().flatten(at("c")).toString();
+      bed.verbs.jobs().limit(job, 2 << 20);
+      await(job, JobState.RUNNING);
+      client.run("write -P 3 4k 4k");
+      await(job, JobState.DONE);
+      assertThat(bed.openLayers()).isEqualTo(2);
+      assertThat(bed.verbs.snapshots().list(at("c"))).isEmpty();
+      client.run("read -P 1 8k 1016k");
+      client.run("write -P 4 3M 1M");
+      server.kill();
+      server = new ServerProcess(bed.home, bed.sockets);
+      for (String range :
+          List.of("2 0 4k", "3 4k 4k", "1 8k 1016k", "0 1M 1M", "1 2M 1M", "4 3M 1M")) {
+        client.run("read -P " + range);
+      }
+    }
+    for (JobView merge : bed.verbs.jobs().list("p", false)) {
+      await(merge.shortId(), JobState.DONE);
+    }
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      client.run("read -P 1 8k 1016k");
+      assertThat(bed.openLayers()).isEqualTo(1);
+    }
   }
 }

@@ -22,6 +22,7 @@ import picocli.CommandLine.Parameters;
       "whose active layer has to be filled in must not be written by a VM meanwhile: the job",
       "waits. What nothing reads afterwards is freed. The work is a job that survives a crash; it",
       "is run at once unless --background leaves it to 'varve job run'.",
+      "A clone that a client has from 'varve serve' need not wait: the server runs the job.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -8,6 +8,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
@@ -27,6 +28,7 @@ import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.CopySource;
 import io.varve.engine.internal.verb.MakeDisk;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.InstantClone;
@@ -170,6 +172,28 @@ final class ClonesImpl implements Clones {
 
   @Override
   public UUID flatten(DiskAddress disk) {
+    UUID job = flattenJob(disk);
+    try {
+      Problems.guard(() -> freezeIfServed(disk.diskOnly()));
+    } catch (VarveException _) {
+      // The job waits, and its reason names a snapshot as the cure.
+    }
+    return job;
+  }
+
+  /// The server fills only frozen layers. A snapshot that goes at once leaves one.
+  private boolean freezeIfServed(DiskAddress disk) throws IOException {
+    Resolver.Found found = parts.resolver().disk(disk);
+    boolean needed =
+        parts.context().read(tx -> FlattenJob.filling(tx, found.disk())).isPresent()
+            && ServerUse.writes(found.site().file(Layers.active(parts.context(), found.disk())));
+    if (needed) {
+      moments.of(disk).close();
+    }
+    return needed;
+  }
+
+  private UUID flattenJob(DiskAddress disk) {
     return parts
         .verbs()
         .onDisk(
