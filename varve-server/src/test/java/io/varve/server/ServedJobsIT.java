@@ -34,6 +34,7 @@ class ServedJobsIT {
     bed.verbs.snapshots().create(at("a"), "base", SnapshotKindChoice.AUTO);
     bed.verbs.clones().fast(at("a@base"), "c");
     bed.server.places().attach("p/c");
+    bed.server.places().detach("p/a", true);
     bed.end();
     server = new ServerProcess(bed.home, bed.sockets);
   }
@@ -122,6 +123,15 @@ class ServedJobsIT {
     try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
       client.run("read -P 1 8k 1016k");
       assertThat(bed.openLayers()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void noMergeStaysBehindInTheFamilyThatACloneHasLeft() throws Exception {
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      String merge = leaveMerge(client).shortId();
+      await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
+      await(merge, JobState.DONE);
     }
   }
 }

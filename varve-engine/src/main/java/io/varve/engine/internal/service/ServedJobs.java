@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -87,8 +88,13 @@ final class ServedJobs {
     seen.put(family, new Seen(now, context.now() + TRY_AGAIN));
     atWork = family;
     try {
-      return jobs.runAll(
-          job -> job.family().equals(family) && (now.isOpen() || !locksVmOut(job, now)));
+      Predicate<JobRow> own = job -> job.family().equals(family);
+      Set<UUID> run = jobs.runAll(own.and(job -> now.isOpen() || !locksVmOut(job, now)));
+      if (!now.layers.equals(context.read(tx -> tx.layersOfFamily(family)))) {
+        // A flattened clone has left the family. Its older merges here have nothing more to do.
+        jobs.runAll(own.and(job -> context.read(tx -> JobLayers.of(tx, job)).isEmpty()));
+      }
+      return run;
     } finally {
       atWork = null;
     }
