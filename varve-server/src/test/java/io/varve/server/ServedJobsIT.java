@@ -3,13 +3,19 @@ package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.QemuTools;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -133,5 +139,44 @@ class ServedJobsIT {
       await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
       await(merge, JobState.DONE);
     }
+  }
+
+  @Test
+  void reasonsNameTheServerAndAHarmlessCure() throws Exception {
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      String merge = leaveMerge(client).shortId();
+      assertThat(reasonOfRun(merge)).contains("varve serve writes", "client has left");
+      assertThatExceptionOfType(BusyException.class)
+          .isThrownBy(
+              () -> bed.verbs.data().write(at("c"), 0, new ByteArrayInputStream(new byte[1]), 1))
+          .satisfies(e -> assertThat(e.reason()).contains("varve serve").doesNotContain("java"))
+          .satisfies(e -> assertThat(e.cure()).contains("Leave the server running"));
+      bed.verbs.snapshots().create(at("c"), "cure", SnapshotKindChoice.AUTO);
+      await(merge, JobState.DONE);
+    }
+  }
+
+  @Test
+  void aJobThatOnlyTheServerCanRunIsLeftToIt() throws Exception {
+    bed.verbs.snapshots().create(at("c"), "s", SnapshotKindChoice.AUTO);
+    String job = bed.verbs.clones().flatten(at("c")).toString();
+    bed.verbs.jobs().pause(job);
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      client.run("read -P 1 0 4M");
+      // The server keeps to the hours of a job, and a run by name does not.
+      int hour = LocalTime.now(ZoneId.systemDefault()).plusHours(12).getHour();
+      bed.verbs.jobs().setWindow(job, JobWindow.parse("%02d:00-%02d:30".formatted(hour, hour)));
+      bed.verbs.jobs().resume(job);
+      assertThat(reasonOfRun(job)).contains("varve serve", "runs this job itself");
+    }
+  }
+
+  /// The server may be trying the job at the same moment.
+  private String reasonOfRun(String job) {
+    JobView view = bed.verbs.jobs().run(job);
+    while (view.state() == JobState.RUNNING) {
+      view = bed.verbs.jobs().run(job);
+    }
+    return view.reason();
   }
 }

@@ -40,12 +40,18 @@ final class LeftJobs {
     for (JobView job : jobs) {
       lines.add("  " + JobText.line(session, job));
     }
-    if (jobs.stream().anyMatch(job -> job.state() == JobState.WAITING)) {
+    if (jobs.stream().anyMatch(LeftJobs::needsNextRun)) {
       lines.add(
           "  what waits is done by the next 'varve job run', once there is room, or its files are"
               + " free: the VM has ended, or its disk has another snapshot");
     }
     return lines;
+  }
+
+  /// A reason that names the server has its own cure.
+  private static boolean needsNextRun(JobView job) {
+    return job.state() == JobState.WAITING
+        && !String.valueOf(job.reason()).contains("varve serve ");
   }
 
   /// What a delete came to with its jobs: a merge, where all of them are done.

@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.ChainRefresh;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
@@ -168,7 +169,9 @@ public final class JobRunner {
       throw e;
     } catch (JobWaitException e) {
       return end(run, e.isBlocked() ? JobState.BLOCKED : JobState.WAITING, Problems.reason(e));
-    } catch (ImageInUseException | BusyException e) {
+    } catch (ImageInUseException e) {
+      return end(run, JobState.WAITING, ServerUse.reason(e));
+    } catch (BusyException e) {
       return end(run, JobState.WAITING, Problems.reason(e));
     } catch (IOException | RuntimeException e) {
       // Space may come back, and what was done so far is kept.

@@ -14,6 +14,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
@@ -269,6 +270,7 @@ public final class Verbs {
         Runners.Server server = runners.server();
         boolean again = server == Runners.Server.OPENS || moving && server == Runners.Server.RESTS;
         if (i >= attempts || !again && !asked && !beginning) {
+          ServerUse.refuseIfServer(e);
           throw e;
         }
         moving = server == Runners.Server.OPENS;

@@ -10,6 +10,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Run;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.image.Below;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -278,10 +279,11 @@ public final class OpenRun implements Closeable {
   public void requireSeen() throws IOException {
     if (keeper == 0 && readElsewhere()) {
       cutTail();
+      Path file = site.file(top());
       throw new JobWaitException(
-          "another program has "
-              + site.file(rows.getFirst())
-              + " open, and would not see what is added to it");
+          ServerUse.readers(
+              file,
+              "another program has " + file + " open, and would not see what is added to it"));
     }
   }
 

@@ -243,7 +243,8 @@ public final class PoolLocks {
     Ownership.share(folder, file);
   }
 
-  private Path lockFile(PoolSite site) throws IOException {
+  /// The file that has the locks of a pool.
+  public Path lockFile(PoolSite site) throws IOException {
     if (site.virtual()) {
       return site.root().resolve(LOCK_FILE);
     }
