@@ -179,4 +179,16 @@ class ServedJobsIT {
     }
     return view.reason();
   }
+
+  @Test
+  void theBacklogHasJobsThatHaveNotBegun() throws Exception {
+    bed.verbs.clones().fast(at("a@base"), "file");
+    bed.verbs.jobs().pause(bed.verbs.clones().flatten(at("file")).toString());
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      leaveMerge(client);
+      client.run("flush");
+      assertThat(bed.call("GET", "/metrics", null).body())
+          .contains("varve_merge_backlog_bytes{pool=\"p\"} " + ((4 << 20) + 65536));
+    }
+  }
 }

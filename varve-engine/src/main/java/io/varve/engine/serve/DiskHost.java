@@ -6,6 +6,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,10 @@ public interface DiskHost {
   ///
   /// @param log gets a line for each family whose jobs could not be run
   void runJobs(Function<Known, Use> uses, Consumer<String> log);
+
+  /// Bytes that jobs have yet to move, by name of the pool; estimated for those that have not
+  /// begun. A pool without jobs is left out.
+  Map<String, Long> backlog();
 
   /// Notes in the home folder where the server is reached, so that verbs of other programs with
   /// this home find it. Null takes the note away.

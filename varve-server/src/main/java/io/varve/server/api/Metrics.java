@@ -2,8 +2,8 @@
 package io.varve.server.api;
 
 import io.varve.engine.Varve;
-import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.serve.DiskHost;
 import io.varve.server.disk.DiskMeter;
 import io.varve.server.disk.DiskMeter.Request;
 import io.varve.server.disk.DiskOrders;
@@ -72,14 +72,10 @@ final class Metrics {
   }
 
   private void backlog(StringBuilder text) {
-    List<JobView> jobs = varve.jobs().list(null, false);
+    Map<String, Long> backlog = DiskHost.of(varve).backlog();
     head(text, "varve_merge_backlog_bytes", "gauge", "Data that jobs have yet to move.");
     for (PoolView pool : varve.pools().list()) {
-      long left =
-          jobs.stream()
-              .filter(job -> job.pool().equals(pool.name()))
-              .mapToLong(job -> Math.max(0, job.totalBytes() - job.doneBytes()))
-              .sum();
+      long left = backlog.getOrDefault(pool.name(), 0L);
       line(text, "varve_merge_backlog_bytes", "pool=\"%s\"%s", pool.name(), "", left);
     }
   }

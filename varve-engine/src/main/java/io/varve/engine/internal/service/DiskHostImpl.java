@@ -16,6 +16,7 @@ import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -31,11 +32,13 @@ final class DiskHostImpl implements DiskHost {
   private final Parts parts;
   private final GivenDisks given;
   private final ServedJobs jobs;
+  private final JobBacklog backlog;
 
   DiskHostImpl(Parts parts) {
     this.parts = parts;
     this.given = new GivenDisks(parts);
     this.jobs = new ServedJobs(parts.context(), parts.jobs());
+    this.backlog = new JobBacklog(parts.context());
   }
 
   @Override
@@ -116,6 +119,11 @@ final class DiskHostImpl implements DiskHost {
   @Override
   public void runJobs(Function<Known, Use> uses, Consumer<String> log) {
     jobs.run(uses, log);
+  }
+
+  @Override
+  public Map<String, Long> backlog() {
+    return Problems.guard(backlog::bytes);
   }
 
   @Override
