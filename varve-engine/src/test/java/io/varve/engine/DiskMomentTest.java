@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DiffView;
+import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.vm.FakeVm;
@@ -128,5 +129,27 @@ class DiskMomentTest {
     assertThatExceptionOfType(BusyException.class)
         .isThrownBy(() -> bed.varve.clones().full(at("d"), "full", null))
         .satisfies(e -> assertThat(e.cure()).contains("varve vm add NAME " + vm.address()));
+  }
+
+  @Test
+  void isReportedByTheDoctorOnlyWhenItsReaderHasGone() {
+    DiskAddress left;
+    try (DiskMoment moment = bed.varve.vms().moment(at("d"))) {
+      left = moment.address();
+      assertThat(cures()).isEmpty();
+      // With the hold the snapshot outlives its reader, as after a kill.
+      bed.varve.snapshots().hold(left, "ann", "audit");
+    }
+    assertThat(cures()).isEmpty();
+    bed.varve.snapshots().release(left);
+    assertThat(cures()).singleElement().asString().contains("varve snapshot delete p/" + left);
+    bed.varve.snapshots().delete(left);
+    assertThat(cures()).isEmpty();
+  }
+
+  private List<String> cures() {
+    return bed.varve.upkeep().doctor("p", new DoctorSpec(false, false)).ailments().stream()
+        .map(each -> each.cure())
+        .toList();
   }
 }

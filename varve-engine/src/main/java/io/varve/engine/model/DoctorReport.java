@@ -73,7 +73,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// A frozen layer that a program writes to, or has written to since it was frozen.
     FROZEN_WRITTEN,
     /// The books of a pool are lost or damaged.
-    BOOKS
+    BOOKS,
+    /// A snapshot that a command took to read a disk in use, and did not delete.
+    LEFT_SNAPSHOT
   }
 
   /// How many are left that [DoctorSpec#fix()] would mend.

@@ -93,6 +93,7 @@ public final class Doctor {
       if (site.virtual()) {
         around(aside);
         index(files);
+        LeftSnapshots.look(parts.context(), site, found);
       }
       behind = new CatalogDoctor(parts.context(), site, found).behind(files);
     }

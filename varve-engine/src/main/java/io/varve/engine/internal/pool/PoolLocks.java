@@ -113,6 +113,12 @@ public final class PoolLocks {
     return take(lockFile(site), true, locks -> locks.tryExclusive(position(job), 1));
   }
 
+  /// Marks a snapshot as needed by a command that runs; [#isTaken] with its id finds the mark.
+  public Held reading(PoolSite site, UUID snapshot) throws IOException {
+    Held held = lock(lockFile(site), false, locks -> locks.tryShared(position(snapshot), 1));
+    return held == null ? nothing() : held;
+  }
+
   /// Says that this engine has long chains of a family open; or, exclusively, makes sure that no
   /// other has. Null if that is not so.
   public @Nullable Held trySessions(PoolSite site, UUID family, boolean exclusive)

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.merge.TakenSnapshot;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -49,7 +50,11 @@ final class DiskMoments {
               String name = taking.takeToRead(found);
               SnapshotRow row =
                   parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).orElseThrow();
-              return new Taken(source.at(name), found, row);
+              return new Taken(
+                  source.at(name),
+                  found,
+                  row,
+                  parts.context().locks().reading(found.site(), row.id()));
             });
   }
 
@@ -68,11 +73,14 @@ final class DiskMoments {
     private final DiskAddress address;
     private final Resolver.Found disk;
     private final SnapshotRow snapshot;
+    private final PoolLocks.Held reading;
 
-    private Taken(DiskAddress address, Resolver.Found disk, SnapshotRow snapshot) {
+    private Taken(
+        DiskAddress address, Resolver.Found disk, SnapshotRow snapshot, PoolLocks.Held reading) {
       this.address = address;
       this.disk = disk;
       this.snapshot = snapshot;
+      this.reading = reading;
     }
 
     @Override
@@ -82,7 +90,7 @@ final class DiskMoments {
 
     @Override
     public void close() {
-      try {
+      try (reading) {
         Optional<DiskRow> now = parts.context().read(tx -> tx.disk(disk.disk().id()));
         if (now.isPresent()) {
           DiskAddress named = DiskAddress.disk(disk.site().row().name(), now.get().name());
@@ -90,7 +98,7 @@ final class DiskMoments {
           // Beneath a VM that is read each night there is one more layer, and not one for each.
           Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
         }
-      } catch (VarveException _) {
+      } catch (IOException | VarveException _) {
         // What was read is right all the same, and the snapshot can be deleted as any other.
       }
     }

@@ -23,6 +23,11 @@ public final class AutomaticNames {
     return name.startsWith(PREFIX) || name.startsWith(READ + "-");
   }
 
+  /// True for a name as [#forReading] makes them.
+  public static boolean isForReading(String name) {
+    return name.matches(READ + "-\\d{8}-\\d{6}(-\\d+)?");
+  }
+
   /// A name for the snapshot that a clone stands on.
   public static String forClone(String clone, Instant now, Predicate<String> taken) {
     return free(PREFIX + clone, now, taken);

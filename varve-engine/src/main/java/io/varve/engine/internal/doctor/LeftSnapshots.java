@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.doctor;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.merge.TakenSnapshot;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.model.DoctorReport;
+import java.io.IOException;
+import java.util.List;
+
+/// Finds snapshots that a killed command took to read a disk in use. None is deleted: after a
+/// rescan only the name tells them from those of a user.
+final class LeftSnapshots {
+  private LeftSnapshots() {}
+
+  /// Under the pool's lock.
+  static void look(Context context, PoolSite site, Ailments found) throws IOException {
+    for (SnapshotRow row : context.read(tx -> takenToRead(tx, site))) {
+      DiskRow disk = context.read(tx -> tx.disk(row.disk())).orElse(null);
+      if (disk != null && !context.locks().isTaken(site, row.id())) {
+        String name = site.row().name() + "/" + disk.name() + "@" + row.name();
+        found.report(
+            DoctorReport.Kind.LEFT_SNAPSHOT,
+            null,
+            "a command took snapshot '" + name + "' to read the disk, and did not delete it",
+            "A killed export also leaves a hidden file '.NAME.*.new' beside its target. Delete"
+                + " that, and the snapshot: varve snapshot delete "
+                + name
+                + ".");
+      }
+    }
+  }
+
+  private static List<SnapshotRow> takenToRead(CatalogTx tx, PoolSite site) {
+    return tx.layersOfPool(site.row().id()).stream()
+        .flatMap(layer -> TakenSnapshot.unneeded(tx, layer.id()).stream())
+        .filter(row -> AutomaticNames.isForReading(row.name()))
+        .toList();
+  }
+}
