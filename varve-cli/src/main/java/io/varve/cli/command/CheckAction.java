@@ -189,6 +189,12 @@ final class CheckAction extends Action {
     List<String> lines = new ArrayList<>();
     lines.addAll(session.script() ? table.forScripts() : session.table(table, ""));
     lines.addAll(findings);
+    if (!session.script()
+        && reports.values().stream().allMatch(CheckReport::sound)
+        && reports.values().stream().anyMatch(report -> report.leaks() > 0)) {
+      lines.add("Leaks cost space, not data. Free them while no VM or client uses these files:");
+      lines.add("  varve doctor %s --deep --fix".formatted(tree.disk().pool()));
+    }
     return lines;
   }
 }

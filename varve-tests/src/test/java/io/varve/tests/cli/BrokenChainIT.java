@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -64,6 +65,26 @@ class BrokenChainIT {
     Files.move(kept, base);
     assertThat(varve.ok("disk", "list", "main").out()).doesNotContain("!");
     varve.ok("check", "web");
+  }
+
+  @Test
+  void leaksOfAFrozenLayerGoByTheCureOfTheCheck() throws IOException {
+    Files.setPosixFilePermissions(base, PosixFilePermissions.fromString("rw-r--r--"));
+    try (RandomAccessFile file = new RandomAccessFile(base.toFile(), "rw")) {
+      // A cluster behind all others, counted in the first refcount block.
+      long end = Math.ceilDiv(file.length(), 65536);
+      file.seek(48);
+      file.seek(file.readLong());
+      file.seek(file.readLong() + 2 * end);
+      file.writeShort(1);
+      file.setLength((end + 1) * 65536);
+    }
+    Files.setPosixFilePermissions(base, PosixFilePermissions.fromString("r--r--r--"));
+    Cli.Result check = varve.run("check", "web");
+    assertThat(check.code()).isEqualTo(3);
+    assertThat(check.out()).contains("varve doctor main --deep --fix");
+    varve.ok("doctor", "main", "--deep", "--fix");
+    assertThat(varve.ok("check", "web").out()).doesNotContain("doctor");
   }
 
   /// As by a VM that was started with the path of yesterday.
