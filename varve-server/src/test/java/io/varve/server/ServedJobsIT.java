@@ -76,7 +76,7 @@ class ServedJobsIT {
     await(merge.shortId(), JobState.DONE);
     assertThat(bed.read("c", 0)).isEqualTo(2);
     assertThat(bed.read("c", 65536)).isEqualTo(3);
-    QemuTools.require().check(bed.verbs.disks().path(at("c")));
+    assertThat(QemuTools.require().check(bed.verbs.disks().path(at("c"))).corruptions()).isZero();
   }
 
   @Test
