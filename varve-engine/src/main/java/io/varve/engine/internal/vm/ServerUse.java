@@ -45,7 +45,7 @@ public final class ServerUse {
     return held.words()
         + (held.written
             ? ". The server runs this job once the client has left, or the disk has another"
-                  + " snapshot"
+                + " snapshot"
             : ". This job goes on after that");
   }
 
