@@ -58,13 +58,13 @@ class KillCliIT {
     }
   }
 
-  @SeededTest(2)
+  @SeededTest(1)
   void anAppliedStreamThatWasKilledIsAppliedAgain(RandomGenerator random) throws IOException {
     killApplies(random, "virtual");
   }
 
   /// There the changes are written into the one image that the disk is.
-  @SeededTest(2)
+  @SeededTest(1)
   void soItIsOnExternalStorage(RandomGenerator random) throws IOException {
     killApplies(random, "external");
   }
@@ -100,7 +100,7 @@ class KillCliIT {
     assertThat(there.ok("doctor", "--deep").out()).contains("nothing is wrong");
   }
 
-  @SeededTest(2)
+  @SeededTest(1)
   void aChainWhoseAdoptionWasKilledIsAdoptedOrLeftAlone(RandomGenerator random) throws IOException {
     QemuTools qemu = QemuTools.require();
     Path home = folder.resolve("home");

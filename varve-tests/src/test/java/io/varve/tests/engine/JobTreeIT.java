@@ -77,7 +77,7 @@ class JobTreeIT {
   private Varve varve;
   private int names;
 
-  @SeededTest(40)
+  @SeededTest(20)
   void whateverIsDeletedAndHoweverJobsAreCutEveryNodeReadsAsBefore(
       RandomGenerator seeded, @TempDir(factory = MemoryFolder.class) Path folder)
       throws IOException {

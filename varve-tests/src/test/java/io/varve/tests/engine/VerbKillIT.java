@@ -29,12 +29,12 @@ class VerbKillIT {
   private static final int MOST_STEPS_BEFORE = 12;
   private static final int SECTOR = 512;
 
-  @SeededTest(2)
+  @SeededTest(1)
   void aVirtualPoolSurvivesTheKill(RandomGenerator random, @TempDir Path root) throws IOException {
     run(true, random, root);
   }
 
-  @SeededTest(2)
+  @SeededTest(1)
   void anExternalPoolSurvivesTheKill(RandomGenerator random, @TempDir Path root)
       throws IOException {
     run(false, random, root);

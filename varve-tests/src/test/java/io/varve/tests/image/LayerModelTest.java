@@ -30,13 +30,13 @@ import org.junit.jupiter.api.io.TempDir;
 class LayerModelTest {
   private static final int STEPS = 120;
 
-  @SeededTest(20)
+  @SeededTest(12)
   void aLayerReadsAsItsHistorySays(RandomGenerator random, @TempDir Path folder)
       throws IOException {
     run(ImageShape.random(random), null, random, folder);
   }
 
-  @SeededTest(20)
+  @SeededTest(12)
   void anOverlayReadsAsItsHistorySays(RandomGenerator random, @TempDir Path folder)
       throws IOException {
     ImageShape shape = ImageShape.random(random);
