@@ -113,8 +113,6 @@
         <plugin>
           <artifactId>maven-failsafe-plugin</artifactId>
           <configuration>
-            <!-- These tests run much code a few times each: the second compiler does not pay. -->
-            <argLine>--enable-native-access=${varve.native} --illegal-native-access=deny -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1</argLine>
             <systemPropertyVariables>
               <varve.root>${project.basedir}/..</varve.root>
               <varve.home>${project.basedir}/../varve-dist/target/varve</varve.home>
