@@ -154,7 +154,6 @@ final class GuestChanges {
     long from = at.bytes();
     layer.requireInside(from, length);
     while (true) {
-
       long to = Math.min(end, part == Long.MAX_VALUE ? end : (from / part + 1) * part);
       change.on(from, to);
       if (to == end) {

@@ -180,7 +180,9 @@ public final class Qcow2Intake {
   private long fillGaps(long from, ByteBuffer src, Below below) throws IOException {
     long filled = 0;
     for (long at = from; src.hasRemaining(); ) {
-      LayerExtent own = layer.lookup(GuestOffset.of(at), src.remaining());
+      long position = at;
+      // The last cluster may reach behind the end of the disk.
+      LayerExtent own = layer.lock().shared(() -> layer.map().extent(position, src.remaining()));
       long length = own.length();
       if (own.kind() == ExtentKind.NONE) {
         length =

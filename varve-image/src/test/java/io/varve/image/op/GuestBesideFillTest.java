@@ -16,6 +16,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.InterruptedStorage;
 import io.varve.image.chain.LayersBelow;
 import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Intake;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.storage.MemoryStorage;
@@ -195,5 +196,15 @@ class GuestBesideFillTest {
         .hasMessageContaining("pull again");
     assertKept(disk, 0, CLUSTER, 2);
     assertKept(Chain.of(List.of(top, middle, base)), 0, 0, 2);
+  }
+
+  @Test
+  void aFillMayCoverTheLastClusterBehindTheEndOfTheDisk() throws IOException {
+    Qcow2Layer odd = open(image(Qcow2CreateOptions.ofSize(512)));
+    disk = Chain.of(List.of(odd));
+    ByteBuffer whole = ByteBuffer.wrap(pattern(CLUSTER, 2));
+
+    assertThat(new Qcow2Intake(odd).fill(GuestOffset.ZERO, whole, Below.NOTHING))
+        .isEqualTo(CLUSTER);
   }
 }
