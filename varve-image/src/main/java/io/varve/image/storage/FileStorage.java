@@ -35,6 +35,12 @@ public final class FileStorage implements Storage {
   /// What [#passCache()] leaves in the page cache at most, unless the disk is slower.
   private static final long MOST_CACHED = 32 << 20;
 
+  /// From this length on, [#allocateFirst] pays.
+  private static final int LONG_WRITE = 256 << 10;
+
+  /// A shorter file gains little by [#allocateFirst], and might take a block more for its extents.
+  private static final long LONG_FILE = 32 << 20;
+
   private final Path path;
   private final Fd fd;
   private final boolean readOnly;
@@ -262,6 +268,9 @@ public final class FileStorage implements Storage {
   public void write(long position, ByteBuffer src) throws IOException {
     int length = src.remaining();
     requireRoom("write", position, length);
+    if (flushless && target.ext4() && length >= LONG_WRITE && position >= LONG_FILE) {
+      allocateFirst(position, length);
+    }
     try {
       fd.pwrite(position, src);
       wrote(length);
@@ -269,6 +278,16 @@ public final class FileStorage implements Storage {
       // A part of it may have been written.
       wrote(0);
       throw FileErrors.of(name(), "write " + Ranges.text(position, length), e);
+    }
+  }
+
+  /// ext4 accounts for each new block of a write by itself, and for an allocated range at once.
+  /// Only for copies: a guest would wait for the allocation.
+  private void allocateFirst(long position, int length) throws IOException {
+    try {
+      fd.fallocate(AllocateMode.RESERVE, position, length);
+    } catch (SystemCallException _) {
+      // The write works without it, or fails with the reason.
     }
   }
 

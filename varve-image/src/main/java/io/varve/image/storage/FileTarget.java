@@ -19,7 +19,9 @@ import java.util.Set;
 /// @param blockSize for a block device the unit that punching needs, for a file 1: its kernel
 ///   zeroes partial blocks itself
 /// @param capabilities as the storage reports them
-record FileTarget(FileStat stat, long fixedSize, int blockSize, StorageCapabilities capabilities) {
+/// @param ext4 a file of that file system, or of its forerunners
+record FileTarget(
+    FileStat stat, long fixedSize, int blockSize, StorageCapabilities capabilities, boolean ext4) {
   /// So far behind the end that nobody's growth gets there while the probe runs.
   private static final long PROBE_DISTANCE = 1L << 30;
 
@@ -37,7 +39,8 @@ record FileTarget(FileStat stat, long fixedSize, int blockSize, StorageCapabilit
           stat,
           fd.blockDeviceSize(),
           fd.logicalBlockSize(),
-          new StorageCapabilities(writable && devicePunches(stat), false, true, false));
+          new StorageCapabilities(writable && devicePunches(stat), false, true, false),
+          false);
     }
     long system = fileSystem(fd);
     boolean tellsHoles = system != FileSystemStat.MSDOS && system != FileSystemStat.EXFAT;
@@ -49,7 +52,8 @@ record FileTarget(FileStat stat, long fixedSize, int blockSize, StorageCapabilit
             writable && filePunches(fd, stat, system),
             writable && !NEVER_SHARE.contains(system) && fileShares(fd),
             false,
-            tellsHoles));
+            tellsHoles),
+        system == FileSystemStat.EXT);
   }
 
   /// The number of its kind; 0 where nobody answers, as on some FUSE file systems.
