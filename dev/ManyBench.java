@@ -22,17 +22,20 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
-/// Many callers of one disk at once, for `dev/bench-many`: on a store whose flush takes 20 ms, and on
-/// the real disk. The last column has the same calls on a plain file of the real disk: what the
+/// Many callers of one disk at once, for `dev/bench-many`: on a store whose flush takes 20 ms, and
+/// on the real disk. The last column has the same calls on a plain file of the real disk: what the
 /// kernel and the machine make callers wait, whatever lies in the file.
 ///
-/// Arguments: the folder, MiB that are not flushed when a snapshot is taken, snapshots; a part of the
-/// names of those figures that are wanted.
+/// Arguments: the folder, MiB that are not flushed when a snapshot is taken, snapshots; a part of
+/// the names of those figures that are wanted.
 final class ManyBench {
   private static final int BLOCK = 4096;
   private static final int CLUSTER = 64 << 10;
@@ -151,8 +154,14 @@ final class ManyBench {
     only = words.length > 3 ? words[3] : "";
     System.out.println(
         "| figure | flush takes 20 ms | real disk | plain file on it |\n|---|---|---|---|");
-    row(folder, "for comparison: longest read, longest write in a second, nothing else", b -> b.calm());
-    row(folder, "median read beside a thread that writes and flushes, over a read alone", b -> b.read());
+    row(
+        folder,
+        "for comparison: longest read, longest write in a second, nothing else",
+        b -> b.calm());
+    row(
+        folder,
+        "median read beside a thread that writes and flushes, over a read alone",
+        b -> b.read());
     row(folder, "16 flushes at once over one, after overwrites in place", b -> b.flushes(false));
     row(folder, "the same after writes to new clusters", b -> b.flushes(true));
     row(
@@ -213,8 +222,7 @@ final class ManyBench {
         base == null ? null : new BackingReference(base.getFileName().toString(), "qcow2");
     try (FileStorage storage = FileStorage.create(file, LockMode.NONE)) {
       Qcow2Create.create(
-          storage,
-          Qcow2CreateOptions.ofSize(size).withExtendedL2(true).withBacking(backing));
+          storage, Qcow2CreateOptions.ofSize(size).withExtendedL2(true).withBacking(backing));
     }
     return file;
   }
@@ -357,28 +365,32 @@ final class ManyBench {
         write(disk, 0, (int) SIZE);
       }
       reads(disk, 500);
-      double alone = reads(disk, 1000).median();
-      AtomicBoolean stop = new AtomicBoolean();
-      double[] beside = new double[2];
-      Caller writer =
-          new Caller(
-              stop,
-              SIZE,
-              1,
-              at -> {
-                disk.write(at, ByteBuffer.allocate(BLOCK));
-                disk.flush();
-              });
-      beside(
-          () -> {
-            Caller reads = reads(disk, 1500);
-            beside[0] = reads.median();
-            beside[1] = reads.longest();
-          },
-          stop,
-          writer);
-      return "%.2f (longest %.1f ms)".formatted(beside[0] / alone, beside[1]);
+      double[] ratios = new double[31];
+      double[] longest = new double[ratios.length];
+      for (int i = 0; i < ratios.length; i++) {
+        double alone = reads(disk, 100).median();
+        Caller reads = readsBesideFlushes(disk, i);
+        ratios[i] = reads.median() / alone;
+        longest[i] = reads.longest();
+      }
+      return "%.2f (longest %.1f ms)".formatted(median(ratios), longest(longest));
     }
+  }
+
+  private static Caller readsBesideFlushes(Target disk, int seed) throws Exception {
+    AtomicBoolean stop = new AtomicBoolean();
+    Caller writer =
+        new Caller(
+            stop,
+            SIZE,
+            seed,
+            at -> {
+              disk.write(at, ByteBuffer.allocate(BLOCK));
+              disk.flush();
+            });
+    Caller[] reads = new Caller[1];
+    beside(() -> reads[0] = reads(disk, 100), stop, writer);
+    return reads[0];
   }
 
   /// What the machine alone makes callers wait.
@@ -401,7 +413,7 @@ final class ManyBench {
   }
 
   private String flushes(boolean fresh) throws Exception {
-    double[] one = new double[7];
+    double[] one = new double[31];
     double[] many = new double[one.length];
     long host = 0;
     Path base = make(SIZE, null);
@@ -414,37 +426,36 @@ final class ManyBench {
         host = Math.max(host, flushes.get() - before);
       }
     }
-    String ratio = "%.1f".formatted(median(many) / median(one));
+    String ratio = "%.1f of %.1f ms".formatted(median(many) / median(one), median(one));
     return plain ? ratio : ratio + " (%d host flushes at most)".formatted(host);
   }
 
-  /// Milliseconds until so many callers, who have written, have flushed.
+  /// Milliseconds until so many callers have flushed. The same writes come before, for any number.
   private static double flushAll(Target disk, int callers, int at) throws Exception {
-    for (int i = 0; i < callers; i++) {
+    for (int i = 0; i < CALLERS; i++) {
       disk.write(at + (long) i * CLUSTER, ByteBuffer.allocate(BLOCK));
     }
     CountDownLatch start = new CountDownLatch(1);
-    List<Thread> threads = new ArrayList<>();
-    for (int i = 0; i < callers; i++) {
-      threads.add(
-          Thread.ofPlatform()
-              .start(
-                  () -> {
-                    try {
-                      start.await();
-                      disk.flush();
-                    } catch (IOException | InterruptedException e) {
-                      throw new IllegalStateException(e);
-                    }
-                  }));
+    // A pool, so that the end of a thread is not timed.
+    try (ExecutorService threads = Executors.newFixedThreadPool(callers)) {
+      List<Future<Long>> ends = new ArrayList<>();
+      for (int i = 0; i < callers; i++) {
+        ends.add(
+            threads.submit(() -> {
+              start.await();
+              disk.flush();
+              return System.nanoTime();
+            }));
+      }
+      Thread.sleep(5);
+      long begin = System.nanoTime();
+      start.countDown();
+      long longest = 0;
+      for (Future<Long> end : ends) {
+        longest = Math.max(longest, end.get() - begin);
+      }
+      return longest / 1e6;
     }
-    Thread.sleep(5);
-    long begin = System.nanoTime();
-    start.countDown();
-    for (Thread thread : threads) {
-      thread.join();
-    }
-    return (System.nanoTime() - begin) / 1e6;
   }
 
   private String snapshots(int unflushed, int count) throws Exception {
