@@ -26,6 +26,7 @@ import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.verb.CopySource;
 import io.varve.engine.internal.verb.MakeDisk;
 import io.varve.engine.internal.vm.ServerUse;
@@ -81,6 +82,10 @@ final class ClonesImpl implements Clones {
     SnapshotRow row =
         parts.resolver().storageSnapshot(found.disk(), source.diskOnly().at(snapshot));
     LayerRow base = parts.context().read(tx -> Layers.require(tx, row.layer()));
+    if (!taken) {
+      // The snapshot has looked otherwise.
+      Standing.require(parts.context(), found.site(), base);
+    }
     List<UUID> disks = parts.cloneLinked().make(found.site(), base, names);
     String from = found.address() + "@" + snapshot;
     return parts.diskViews().ofNew(found.site(), disks).stream()

@@ -15,7 +15,6 @@ import io.varve.engine.internal.pool.NewLayer;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Standing;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -57,9 +56,12 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     super("clone-fast", Batch.class, context, journal);
   }
 
-  /// Makes one disk per name, under the family's lock; the names are free. Returns their ids.
+  /// Makes one disk per name, under the family's lock. Returns their ids.
+  ///
+  /// @param base whose chain has all its files
+  /// @param names that are free
   public List<UUID> make(PoolSite site, LayerRow base, List<String> names) throws IOException {
-    Standing.require(context, site, base);
+
     Qcow2Info info;
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(base))) {
       LayerFiles.requireLayer(layer, base.id());

@@ -94,10 +94,10 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       throws IOException {
     PoolSite site = found.site();
     LayerRow active = Layers.active(context, found.disk());
-    Standing standing = Standing.of(context, site, active);
     return Served.by(
         LayerFiles.openActive(site.file(active), active.id()),
         layer -> {
+          Standing standing = Standing.of(context, site, active);
           requireNoComputeSnapshots(layer.info(), found.address());
           Taken taken =
               new Taken(
