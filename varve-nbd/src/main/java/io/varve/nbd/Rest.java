@@ -14,18 +14,21 @@ final class Rest {
   /// Requests that a rest has to bring. With fewer under way, the client would wait for the server.
   private static final int MANY = 5;
 
-  private static final int BETWEEN_TRIALS = 512;
+  /// Requests between two trials. The number doubles with each trial that fails.
+  private static final int SOONEST_TRIAL = 16;
 
-  /// Nanoseconds. Where a group takes longer, as writes to new clusters do, the next requests
+  private static final int LATEST_TRIAL = 1024;
+
+  /// Nanoseconds. Where a request takes longer, as a write to a new cluster does, the next ones
   /// gather without a rest.
-  private static final long LONGEST_GROUP = 90_000;
+  private static final long LONGEST_REQUEST = 10_000;
 
   private final Runnable pause;
   private final LongSupplier nanoClock;
   private boolean rests;
   private long before;
   private long end;
-  private long nextTrial = BETWEEN_TRIALS;
+  private int betweenTrials = LATEST_TRIAL;
 
   Rest(Runnable pause, LongSupplier nanoClock) {
     this.pause = pause;
@@ -36,13 +39,16 @@ final class Rest {
   ///
   /// @param served requests so far
   void beforeWaiting(long served) {
-    rests =
-        rests
-            ? served - before >= MANY && nanoClock.getAsLong() - end < LONGEST_GROUP
-            : served >= nextTrial;
+    long group = served - before;
+    if (rests) {
+      rests = group >= MANY && nanoClock.getAsLong() - end < group * LONGEST_REQUEST;
+      betweenTrials =
+          Math.clamp(rests ? betweenTrials / 2 : betweenTrials * 2, SOONEST_TRIAL, LATEST_TRIAL);
+    } else {
+      rests = group >= betweenTrials;
+    }
     if (rests) {
       before = served;
-      nextTrial = served + BETWEEN_TRIALS;
       pause.run();
       end = nanoClock.getAsLong();
     }
