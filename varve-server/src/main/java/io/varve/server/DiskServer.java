@@ -142,7 +142,7 @@ public final class DiskServer implements Closeable {
           nbd,
           api,
           disks,
-          Upkeep.start(served, reverts, verbs, options),
+          Upkeep.start(served, places, reverts, verbs, options),
           clients,
           served,
           locks);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
+import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestReverts;
 import io.varve.server.disk.ServedDisks;
 import java.io.IOException;
@@ -17,6 +18,7 @@ final class Upkeep {
 
   private final CountDownLatch ending = new CountDownLatch(1);
   private final ServedDisks disks;
+  private final ExportPlaces places;
   private final GuestReverts reverts;
   private final RunningVerbs verbs;
   private final ServeOptions options;
@@ -25,16 +27,25 @@ final class Upkeep {
       Thread.ofPlatform().daemon().name("guests").unstarted(this::seeToGuests);
 
   private Upkeep(
-      ServedDisks disks, GuestReverts reverts, RunningVerbs verbs, ServeOptions options) {
+      ServedDisks disks,
+      ExportPlaces places,
+      GuestReverts reverts,
+      RunningVerbs verbs,
+      ServeOptions options) {
     this.disks = disks;
+    this.places = places;
     this.reverts = reverts;
     this.verbs = verbs;
     this.options = options;
   }
 
   static Upkeep start(
-      ServedDisks disks, GuestReverts reverts, RunningVerbs verbs, ServeOptions options) {
-    Upkeep upkeep = new Upkeep(disks, reverts, verbs, options);
+      ServedDisks disks,
+      ExportPlaces places,
+      GuestReverts reverts,
+      RunningVerbs verbs,
+      ServeOptions options) {
+    Upkeep upkeep = new Upkeep(disks, places, reverts, verbs, options);
     Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::lives));
     upkeep.guests.start();
     upkeep.jobs.start();
@@ -46,6 +57,7 @@ final class Upkeep {
     each(
         JOBS,
         () -> {
+          attempt(places::watchFormerClients);
           attempt(() -> reverts.finishLeft(options.log()));
           attempt(disks::keepPlaces);
           attempt(() -> reverts.resumePaused(options.log()));

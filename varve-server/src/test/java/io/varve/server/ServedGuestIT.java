@@ -3,29 +3,21 @@ package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.VarveException;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
 import io.varve.testkit.QemuTools;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.net.UnixDomainSocketAddress;
-import java.nio.channels.Channels;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A guest writes numbers to a served disk, while snapshots and clones come and go, layers are
@@ -91,51 +83,6 @@ class ServedGuestIT {
     assertThat(GuestNumbers.requireWhole(folder, file)).isGreaterThanOrEqualTo(before);
     bed.verbs.disks().delete(at(name), true, Duration.ZERO);
     return at(clone.snapshot());
-  }
-
-  /// A revert by hand: the server takes the disk from a VM that is paused, and gives it back with
-  /// another content. Its guest starts anew from that.
-  @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
-  void aPausedVmStartsAnewFromASnapshot() throws IOException {
-    try (ServerBed bed = new ServerBed(folder).withDisk("a", 64 << 20);
-        QemuGuest guest = QemuGuest.boot(setup(bed.sockets.resolve("nbd.sock"), "a"))) {
-      guest.awaitProgress();
-      bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
-      Path snapshot = bed.verbs.snapshots().show(at("a@s")).file();
-      guest.awaitProgress();
-      order(guest, "stop");
-
-      assertThatExceptionOfType(VarveException.class)
-          .isThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null));
-      bed.server.places().detach("p/a", true);
-      bed.verbs.snapshots().revert(at("a@s"), null);
-      assertThat(GuestNumbers.requireWhole(folder, bed.verbs.disks().path(at("a"))))
-          .isEqualTo(GuestNumbers.requireWhole(folder, snapshot));
-      bed.server.places().attach("p/a");
-
-      guest.forgetLines();
-      order(guest, "system_reset");
-      order(guest, "cont");
-      guest.awaitLine("writing after ");
-      guest.awaitProgress();
-    }
-  }
-
-  private static void order(QemuGuest guest, String command) throws IOException {
-    try (SocketChannel monitor = SocketChannel.open(UnixDomainSocketAddress.of(guest.monitor(0)));
-        BufferedReader answers =
-            new BufferedReader(Channels.newReader(monitor, StandardCharsets.UTF_8))) {
-      answers.readLine();
-      for (String each : List.of("qmp_capabilities", command)) {
-        monitor.write(StandardCharsets.UTF_8.encode("{\"execute\":\"" + each + "\"}\n"));
-        String line = answers.readLine();
-        while (!line.startsWith("{\"return\"")) {
-          assertThat(line).doesNotContain("error");
-          line = answers.readLine();
-        }
-      }
-    }
   }
 
   static GuestSetup setup(Path socket, String... disks) {

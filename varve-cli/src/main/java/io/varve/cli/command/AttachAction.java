@@ -55,6 +55,11 @@ final class AttachAction extends Action {
     requireVm(live, vm);
     RunningServer server = RunningServer.of(session.varve());
     RunningServer.Export export = server.attach(disk);
+    for (long process : export.refused()) {
+      session.note(
+          "! process %d does not get this disk, which has changed since 'detach --force'. End that process, then start its VM again"
+              .formatted(process));
+    }
     AttachText text = new AttachText(export);
     Shapes.Shape shape =
         Shapes.shape()
@@ -62,6 +67,7 @@ final class AttachAction extends Action {
             .with("uri", export.uri())
             .with("socket", export.socket())
             .with("writable", export.writable())
+            .with("refused", export.refused())
             .with("qemu", text.qemu())
             .with("libvirt", text.libvirt());
     if (vm == null) {

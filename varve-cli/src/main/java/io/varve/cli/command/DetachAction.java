@@ -18,8 +18,8 @@ import picocli.CommandLine.Parameters;
       "Takes a disk from the running server. The disk stays as it is, and VMs can open its file",
       "again. One that has it open keeps it from going.",
       "",
-      "After --force a guest goes on as if the disk were unchanged. If you change the disk, shut",
-      "the VM down before you attach it again: else the guest damages it.",
+      "After --force a guest gets the disk again only if it is unchanged. After any change, a",
+      "snapshot too, the server refuses that VM: end it and start it again.",
       "",
       "With --vm and --live the VM loses the disk: a guest that runs lets go of it, and the",
       "definition, if there is one, has it no more. Unmount it in the guest first.",
@@ -65,7 +65,7 @@ final class DetachAction extends Action {
     }
     session.answer(shape, lines);
     if (force) {
-      session.note("! if you change the disk, shut its VM down before you attach it again");
+      session.note("! after a change or a snapshot of the disk, its VM has to be started anew");
     }
   }
 

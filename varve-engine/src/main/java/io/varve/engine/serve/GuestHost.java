@@ -45,6 +45,9 @@ public interface GuestHost {
   /// True if a VM that runs has this disk from the server, also if it is not connected just now.
   boolean isHad(String disk, Path socket);
 
+  /// The processes of those VMs, as far as they can be found.
+  List<Long> processes(String disk, Path socket);
+
   /// The addresses of the domains of libvirt that this home has by name, or that run on this host.
   List<String> domains();
 

@@ -21,7 +21,9 @@ final class ServedExports {
 
   Reply attach(String body) throws IOException {
     ExportPlaces.Place place = places.attach(JsonText.text(JsonText.object(body), "disk"));
-    return Reply.json(201, shape(place)).at(Api.V1 + "/exports/" + place.disk());
+    Map<String, Object> shape = shape(place);
+    shape.put("refused", places.refused(place.disk()));
+    return Reply.json(201, shape).at(Api.V1 + "/exports/" + place.disk());
   }
 
   Reply detach(String word, boolean force) throws IOException {

@@ -68,8 +68,15 @@ public final class RunningServer {
   /// A disk that is served.
   ///
   /// @param disk its address, and the name that clients ask for
+  /// @param refused processes that do not get it; only [#attach] has them
   public record Export(
-      String disk, String uri, String socket, long size, boolean writable, long clients) {
+      String disk,
+      String uri,
+      String socket,
+      long size,
+      boolean writable,
+      long clients,
+      List<Long> refused) {
 
     /// The name of its node in QEMU.
     public String node() {
@@ -156,7 +163,10 @@ public final class RunningServer {
           JsonText.text(fields, "socket"),
           fields.get("size") instanceof Long size ? size : 0,
           Boolean.TRUE.equals(fields.get("writable")),
-          fields.get("clients") instanceof Long clients ? clients : 0);
+          fields.get("clients") instanceof Long clients ? clients : 0,
+          fields.get("refused") instanceof List<?> refused
+              ? refused.stream().map(Long.class::cast).toList()
+              : List.of());
     } catch (IOException e) {
       throw unclear(e);
     }

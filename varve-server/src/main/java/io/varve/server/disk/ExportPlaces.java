@@ -110,7 +110,7 @@ public final class ExportPlaces {
   ///
   /// @param word as it was attached: a disk, a snapshot, a pool or a pattern
   /// @param force takes disks from clients that have them; their requests fail, or wait for the
-  ///   disk to come back
+  ///   disk to come back unchanged
   /// @return the words by which it is served all the same
   public List<String> detach(String word, boolean force) throws IOException {
     String offered = offered(word);
@@ -126,11 +126,25 @@ public final class ExportPlaces {
     }
     offers.remove(offered);
     for (OpenDisk disk : lost) {
-      disks.takeFrom(server, disk);
+      if (disk.known().address().snapshot() == null) {
+        disks.former().take(server, disk);
+      } else {
+        disks.takeFrom(server, disk);
+      }
     }
     return offered.indexOf('/') < 0 || Offers.isPattern(offered)
         ? List.of()
         : offers.wordsFor(DiskAddress.parse(offered));
+  }
+
+  /// The processes that do not get a disk, since it has changed after they lost it.
+  public List<Long> refused(String disk) throws IOException {
+    return disks.former().refused(host.find(DiskAddress.parse(disk)));
+  }
+
+  /// Called again and again; see [FormerClients].
+  public void watchFormerClients() throws IOException {
+    disks.former().look(server);
   }
 
   /// The word of the offers that a user means.

@@ -36,13 +36,15 @@ public final class ServedDisks implements Exports {
   private final GuestResets resets;
   private final KeptPlaces places;
   private final PausedGuests paused;
+  private final FormerClients former;
   private final Map<String, OpenDisk> open = new ConcurrentHashMap<>();
   private final Map<String, DiskMeter> meters = new ConcurrentHashMap<>();
 
   /// @param resets whose disks nobody gets
   /// @param socket where clients ask for disks
-  public ServedDisks(
-      Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket) {
+  public ServedDisks(Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket)
+      throws IOException {
+    this.former = new FormerClients(varve, this, socket);
     this.places = new KeptPlaces(varve, this, notes, resets, socket);
     this.paused = new PausedGuests(GuestHost.of(varve), socket, this::use);
     this.resets = resets;
@@ -71,12 +73,24 @@ public final class ServedDisks implements Exports {
       return new Opened(deadEnd(known.key()), new DeadEnd(size));
     }
     try {
-      OpenDisk disk = join(known);
+      OpenDisk disk = admit(DiskAddress.parse(name), known);
       // The guest is back, and keeps its place itself.
       places.release(known.key());
       return new Opened(disk.name(), export(disk));
     } catch (VarveException e) {
       throw ExportRefusedException.because((e.reason() + ". " + e.cure()).strip());
+    }
+  }
+
+  private OpenDisk admit(DiskAddress name, DiskHost.Known known) throws IOException {
+    List<LostDisk> asking = former.askingFor(name);
+    OpenDisk disk = join(known);
+    try {
+      former.admit(asking, disk);
+      return disk;
+    } catch (IOException | RuntimeException e) {
+      leave(disk);
+      throw e;
     }
   }
 
@@ -155,6 +169,10 @@ public final class ServedDisks implements Exports {
     places.release(disk.known().key());
     server.disconnect(disk.name());
     paused.connectionsEnded();
+  }
+
+  FormerClients former() {
+    return former;
   }
 
   PausedGuests paused() {

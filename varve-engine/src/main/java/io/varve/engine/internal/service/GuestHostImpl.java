@@ -100,6 +100,11 @@ final class GuestHostImpl implements GuestHost {
   }
 
   @Override
+  public List<Long> processes(String disk, Path socket) {
+    return Problems.guard(() -> guests.processesWith(disk, socket));
+  }
+
+  @Override
   public List<String> domains() {
     return Problems.guard(guests::domains);
   }

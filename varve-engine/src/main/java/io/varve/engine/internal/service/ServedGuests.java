@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the VM behind disks of the server. Its clients do not tell who they are: the VM itself is
@@ -153,6 +154,27 @@ final class ServedGuests {
       }
     }
     return false;
+  }
+
+  /// See [io.varve.engine.serve.GuestHost#processes].
+  List<Long> processesWith(String disk, Path socket) throws IOException {
+    List<String> known =
+        parts.runners().book().all().stream().map(ServedGuests::programOf).toList();
+    // A client may leave the pool out.
+    Pattern named =
+        Pattern.compile(
+            "[/=\"]" + Pattern.quote(disk.substring(disk.indexOf('/') + 1)) + "[,?\"\\x00]");
+    List<Long> found = new ArrayList<>();
+    for (long process : processes("")) {
+      String line = String.valueOf(commandLine(PROC.resolve(Long.toString(process))));
+      if ((line.contains(socket.toString()) && named.matcher(line).find())
+          || Runners.addressesOf(process).stream()
+              .filter(address -> address.startsWith(LIBVIRT) || known.contains(address))
+              .anyMatch(address -> has(address, List.of(disk), socket))) {
+        found.add(process);
+      }
+    }
+    return found;
   }
 
   private static boolean has(String address, List<String> disks, Path socket) {
