@@ -33,6 +33,11 @@ final class NbdShell implements Closeable {
     return new NbdShell(List.of("qemu-io", "-t", "writeback", "--image-opts", disk));
   }
 
+  /// One that needs no server.
+  static NbdShell onFile(Path image) throws IOException {
+    return new NbdShell(List.of("qemu-io", "-f", "qcow2", image.toString()));
+  }
+
   /// Does it, and fails the test if it fails.
   String run(String command) throws IOException {
     process.getOutputStream().write((command + "\n").getBytes(StandardCharsets.US_ASCII));

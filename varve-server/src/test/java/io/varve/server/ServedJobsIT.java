@@ -10,6 +10,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.DiskHost;
 import io.varve.testkit.QemuTools;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -17,6 +18,7 @@ import java.nio.file.Path;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -168,6 +170,12 @@ class ServedJobsIT {
       bed.verbs.jobs().setWindow(job, JobWindow.parse("%02d:00-%02d:30".formatted(hour, hour)));
       bed.verbs.jobs().resume(job);
       assertThat(reasonOfRun(job)).contains("varve serve", "runs this job itself");
+      assertThat(DiskHost.of(bed.verbs).waitsForServer(UUID.fromString(job))).isTrue();
+    }
+    server.close();
+    try (NbdShell _ = NbdShell.onFile(bed.verbs.disks().path(at("c")))) {
+      assertThat(bed.verbs.jobs().run(job).state()).isEqualTo(JobState.WAITING);
+      assertThat(DiskHost.of(bed.verbs).waitsForServer(UUID.fromString(job))).isFalse();
     }
   }
 

@@ -5,6 +5,7 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.serve.DiskHost;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -40,7 +41,7 @@ final class LeftJobs {
     for (JobView job : jobs) {
       lines.add("  " + JobText.line(session, job));
     }
-    if (jobs.stream().anyMatch(LeftJobs::needsNextRun)) {
+    if (jobs.stream().anyMatch(job -> needsNextRun(session, job))) {
       lines.add(
           "  what waits is done by the next 'varve job run', once there is room, or its files are"
               + " free: the VM has ended, or its disk has another snapshot");
@@ -48,10 +49,10 @@ final class LeftJobs {
     return lines;
   }
 
-  /// A reason that names the server has its own cure.
-  private static boolean needsNextRun(JobView job) {
+  /// A job that waits for the server has the cure in its reason.
+  private static boolean needsNextRun(Session session, JobView job) {
     return job.state() == JobState.WAITING
-        && !String.valueOf(job.reason()).contains("varve serve ");
+        && !DiskHost.of(session.varve()).waitsForServer(job.id());
   }
 
   /// What a delete came to with its jobs: a merge, where all of them are done.

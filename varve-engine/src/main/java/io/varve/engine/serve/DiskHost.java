@@ -7,6 +7,7 @@ import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +64,9 @@ public interface DiskHost {
   ///
   /// @param log gets a line for each family whose jobs could not be run
   void runJobs(Function<Known, Use> uses, Consumer<String> log);
+
+  /// True if the job waits, and its last run has left it to the server.
+  boolean waitsForServer(UUID job);
 
   /// Bytes that jobs have yet to move, by name of the pool; estimated for those that have not
   /// begun. A pool without jobs is left out.

@@ -41,6 +41,9 @@ import org.jspecify.annotations.Nullable;
 /// A job is claimed by a lock that goes with its holder, so that no two run one job at a time, and
 /// a job whose row says that it runs while nobody has the lock was left by a program that died.
 public final class JobRunner {
+  /// Among the arguments of a job; see [#waitsForServer].
+  private static final String FOR_SERVER = "for-server";
+
   private final Context context;
   private final Journal journal;
   private final ChainRefresh refresh;
@@ -143,9 +146,10 @@ public final class JobRunner {
             return row;
           }
           long started = row.startedMillis() == 0 ? context.now() : row.startedMillis();
+          JobRow next = forServer(row, false);
           return atAnyTime || JobRun.inWindow(context, row)
-              ? row.withState(JobState.RUNNING, null).withTimes(started, 0)
-              : row.withState(JobState.WAITING, "it runs only from " + row.window());
+              ? next.withState(JobState.RUNNING, null).withTimes(started, 0)
+              : next.withState(JobState.WAITING, "it runs only from " + row.window());
         });
   }
 
@@ -157,7 +161,7 @@ public final class JobRunner {
     }
     try {
       site.requirePresent();
-      waiting.requireNoneOf(row.family());
+      requireNoWaitingClient(row);
       kind.run(run);
       refresh.merged(site, row.family());
       return end(run, JobState.DONE, null);
@@ -168,9 +172,9 @@ public final class JobRunner {
       end(run, JobState.QUEUED, null);
       throw e;
     } catch (JobWaitException e) {
-      return end(run, e.isBlocked() ? JobState.BLOCKED : JobState.WAITING, Problems.reason(e));
+      return end(run, e);
     } catch (ImageInUseException e) {
-      return end(run, JobState.WAITING, ServerUse.reason(e));
+      return end(run, ServerUse.waitAfter(e));
     } catch (BusyException e) {
       return end(run, JobState.WAITING, Problems.reason(e));
     } catch (IOException | RuntimeException e) {
@@ -179,8 +183,33 @@ public final class JobRunner {
     }
   }
 
+  private void requireNoWaitingClient(JobRow row) throws IOException {
+    try {
+      waiting.requireNoneOf(row.family());
+    } catch (BusyException e) {
+      throw JobWaitException.forServer(Problems.reason(e));
+    }
+  }
+
+  /// True if its last run has left the job to Varve's own server.
+  public static boolean waitsForServer(JobRow row) {
+    return row.state() == JobState.WAITING && Args.decode(row.args()).flag(FOR_SERVER);
+  }
+
+  private static JobRow forServer(JobRow row, boolean now) {
+    Args args = Args.decode(row.args());
+    return args.flag(FOR_SERVER) == now ? row : row.withArgs(args.with(FOR_SERVER, now).encode());
+  }
+
   private static boolean lacksSpace(Throwable e) {
     return e instanceof NoSpaceException || (e.getCause() != null && lacksSpace(e.getCause()));
+  }
+
+  private JobRow end(JobRun run, JobWaitException wait) {
+    if (wait.isForServer()) {
+      change(run.row().id(), row -> forServer(row, true));
+    }
+    return end(run, wait.isBlocked() ? JobState.BLOCKED : JobState.WAITING, Problems.reason(wait));
   }
 
   /// Writes how a run came out, unless a user has paused or cancelled the job meanwhile. What the

@@ -280,10 +280,8 @@ public final class OpenRun implements Closeable {
     if (keeper == 0 && readElsewhere()) {
       cutTail();
       Path file = site.file(top());
-      throw new JobWaitException(
-          ServerUse.readers(
-              file,
-              "another program has " + file + " open, and would not see what is added to it"));
+      throw ServerUse.readers(
+          file, "another program has " + file + " open, and would not see what is added to it");
     }
   }
 

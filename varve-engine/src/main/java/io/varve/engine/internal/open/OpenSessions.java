@@ -273,10 +273,9 @@ public final class OpenSessions {
     unshare(key);
     try (PoolLocks.Held alone = context.locks().trySessions(site, key.family, true)) {
       if (alone == null) {
-        throw new JobWaitException(
-            ServerUse.readers(
-                context.locks().lockFile(site),
-                "another program has the disk, or one that shares layers with it, open"));
+        throw ServerUse.readers(
+            context.locks().lockFile(site),
+            "another program has the disk, or one that shares layers with it, open");
       }
       return step.run();
     } finally {

@@ -5,6 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Problems;
@@ -119,6 +120,13 @@ final class DiskHostImpl implements DiskHost {
   @Override
   public void runJobs(Function<Known, Use> uses, Consumer<String> log) {
     jobs.run(uses, log);
+  }
+
+  @Override
+  public boolean waitsForServer(UUID job) {
+    return Problems.guard(() -> parts.context().read(tx -> tx.job(job)))
+        .filter(JobRunner::waitsForServer)
+        .isPresent();
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.ImageUse;
@@ -29,24 +30,25 @@ public final class ServerUse {
   /// runs.
   ///
   /// @param otherwise the reason where the server is not the only one
-  public static String readers(Path file, String otherwise) throws IOException {
+  public static JobWaitException readers(Path file, String otherwise) throws IOException {
     long self = ProcessHandle.current().pid();
     return isOnlyServer(ImageUse.holders(file).stream().filter(each -> each != self).toList())
-        ? "varve serve has its layers open, and runs this job itself"
-        : otherwise;
+        ? JobWaitException.forServer("varve serve has its layers open, and runs this job itself")
+        : new JobWaitException(otherwise);
   }
 
   /// Why a job did not get a file, and what ends the wait.
-  public static String reason(ImageInUseException refusal) {
+  public static JobWaitException waitAfter(ImageInUseException refusal) {
     Held held = held(refusal);
     if (held == null) {
-      return Problems.reason(refusal);
+      return new JobWaitException(Problems.reason(refusal));
     }
-    return held.words()
-        + (held.written
-            ? ". The server runs this job once the client has left, or the disk has another"
-                + " snapshot"
-            : ". This job goes on after that");
+    return JobWaitException.forServer(
+        held.words()
+            + (held.written
+                ? ". The server runs this job once the client has left, or the disk has another"
+                    + " snapshot"
+                : ". This job goes on after that"));
   }
 
   /// @throws BusyException if the server has the file that a verb did not get
