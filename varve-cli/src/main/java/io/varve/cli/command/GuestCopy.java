@@ -2,8 +2,8 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import java.io.File;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -41,24 +41,29 @@ record GuestCopy(GuestFiles files) {
           "name a file, a link or a folder");
     }
     String top = path.replaceFirst("/+$", "");
-    Map<String, GuestFile> small = new HashMap<>(Map.of(top, source));
+    Map<String, GuestFile> small = new HashMap<>(Map.of("", source));
     List<String> leftOut = source.isFolder() ? survey(source, top, small) : List.of();
     dump(source, Files.createTempDirectory(above, ".varve-files"), target);
     for (var each : small.entrySet()) {
-      unpad(new File(target + each.getKey().substring(top.length())), each.getValue());
+      unpad(below(target, each.getKey()), each.getValue());
     }
     return leftOut;
   }
 
-  private static void unpad(File copy, GuestFile source) throws IOException {
-    // Names in another encoding may look alike, and one of them may be a link.
-    boolean exact = copy.getPath().chars().allMatch(c -> c < 128);
-    if (!exact || source.kind() != GuestFile.Kind.FILE || copy.length() != IN_INODE) {
+  /// Only a URI gives a path its exact bytes, whatever the locale is.
+  private static Path below(Path target, String rawPath) {
+    StringBuilder uri = new StringBuilder(target.toUri().toString().replaceFirst("/$", ""));
+    rawPath.chars().forEach(c -> uri.append(c == '/' ? "/" : "%%%02X".formatted(c)));
+    return Path.of(URI.create(uri.toString()));
+  }
+
+  private static void unpad(Path file, GuestFile source) throws IOException {
+    if (source.kind() != GuestFile.Kind.FILE
+        || !Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
-    Path file = copy.toPath();
     var before = Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-    if (before.isRegularFile()) {
+    if (before.size() == IN_INODE) {
       Files.setAttribute(file, "unix:mode", 0600);
       try (FileChannel open = FileChannel.open(file, StandardOpenOption.WRITE)) {
         open.truncate(source.size());
@@ -70,28 +75,28 @@ record GuestCopy(GuestFiles files) {
 
   /// Finds what debugfs would skip in silence, and refuses a tree that would lead it astray.
   ///
-  /// @param small gets the files that debugfs may pad, by their paths
+  /// @param small gets the files that debugfs may pad, by their raw paths below `top`
   private List<String> survey(GuestFile top, String path, Map<String, GuestFile> small)
       throws IOException {
     List<String> leftOut = new ArrayList<>();
     Set<Long> seen = new HashSet<>();
-    Map<GuestFile, String> level = Map.of(top, path);
+    Map<GuestFile, String> level = Map.of(top, "");
     while (!level.isEmpty()) {
       Map<GuestFile, String> next = new LinkedHashMap<>();
       var listings = new GuestFolders(files).list(List.copyOf(level.keySet())).iterator();
       for (String folder : level.values()) {
         Map<String, GuestFile.Kind> names = new HashMap<>();
         for (GuestFile each : listings.next()) {
-          String place = folder + "/" + each.name();
+          String place = folder + "/" + each.rawName();
           // debugfs would write through a link of the same name, and never leave a ring of folders.
-          boolean behindLink = names.put(each.name(), each.kind()) == GuestFile.Kind.LINK;
+          boolean behindLink = names.put(each.rawName(), each.kind()) == GuestFile.Kind.LINK;
           if (behindLink || each.name().isEmpty() || (each.isFolder() && !seen.add(each.inode()))) {
-            throw GuestFolders.damaged(place + " is there twice");
+            throw GuestFolders.damaged(path + GuestFiles.readable(place) + " is there twice");
           }
           if (each.isFolder()) {
             next.put(each, place);
           } else if (!each.hasContent()) {
-            leftOut.add(place);
+            leftOut.add(path + GuestFiles.readable(place));
           } else if (each.size() < IN_INODE) {
             small.put(place, each);
           }
@@ -114,7 +119,7 @@ record GuestCopy(GuestFiles files) {
     Files.delete(into);
     // Only root may give files away.
     String error =
-        answer
+        GuestFiles.readable(answer)
             .lines()
             .filter(line -> line.matches("\\w+: .*") && !line.contains("while changing ownership"))
             .findFirst()

@@ -4,7 +4,9 @@ package io.varve.cli.command;
 import java.util.Locale;
 
 /// An entry of a folder in a guest's file system.
-record GuestFile(long inode, String name, Kind kind, long size) {
+///
+/// @param rawName has a character for each byte
+record GuestFile(long inode, String rawName, Kind kind, long size) {
   enum Kind {
     FILE(""),
     FOLDER("/"),
@@ -36,6 +38,10 @@ record GuestFile(long inode, String name, Kind kind, long size) {
     }
   }
 
+  String name() {
+    return GuestFiles.readable(rawName);
+  }
+
   boolean isFolder() {
     return kind == Kind.FOLDER;
   }
@@ -45,7 +51,7 @@ record GuestFile(long inode, String name, Kind kind, long size) {
   }
 
   boolean isDots() {
-    return name.equals(".") || name.equals("..");
+    return rawName.equals(".") || rawName.equals("..");
   }
 
   /// Names it for debugfs.

@@ -6,6 +6,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.io.Tool;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,7 +32,7 @@ final class GuestFiles implements Closeable {
   /// @param start of the file system on the disk
   /// @throws UsageException if a program is missing
   static GuestFiles open(String uri, long start, Terminal terminal) throws IOException {
-    Tool reader = require("debugfs", "e2fsprogs", terminal);
+    Tool reader = require("debugfs", "e2fsprogs", terminal).bytewise();
     Tool maker = require("nbdfuse", "libnbd-bin", terminal);
     Path folder = Files.createTempDirectory("varve-files");
     Process disk =
@@ -80,6 +81,12 @@ final class GuestFiles implements Closeable {
   /// One word of a command of debugfs.
   static String quoted(String word) {
     return '"' + word.replace("\"", "\"\"") + '"';
+  }
+
+  /// Output of debugfs for people. It comes with a character for each byte, since the names of a
+  /// guest may have any encoding.
+  static String readable(String bytes) {
+    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 
   /// Gives debugfs a command. Its errors are part of the answer: it ends with 0 all the same.

@@ -25,8 +25,9 @@ record GuestFolders(GuestFiles files) {
     String name = last == path.length() ? "." : path.substring(last);
     String above = path.substring(0, last).replaceAll("/+", "/") + ".";
     String answer = files.tell("ls -p " + GuestFiles.quoted(above));
-    if (answer.startsWith(above + ": ")) {
-      String why = answer.substring(above.length() + 1).strip();
+    String words = GuestFiles.readable(answer);
+    if (words.startsWith(above + ": ")) {
+      String why = words.substring(above.length() + 1).strip();
       throw missing(path, why.contains("not found") ? "" : ": " + why);
     }
     return entries(answer).stream()
@@ -49,7 +50,7 @@ record GuestFolders(GuestFiles files) {
       all.add(entries(answers[i]).stream().filter(each -> !each.isDots()).toList());
     }
     if (all.size() != folders.size()) {
-      throw damaged(answers[0]);
+      throw damaged(GuestFiles.readable(answers[0]));
     }
     return all;
   }
@@ -69,7 +70,7 @@ record GuestFolders(GuestFiles files) {
     }
     String rest = answer.substring(entry.regionStart());
     if (!rest.isBlank()) {
-      throw damaged(rest);
+      throw damaged(GuestFiles.readable(rest));
     }
     return entries;
   }

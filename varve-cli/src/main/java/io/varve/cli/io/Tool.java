@@ -2,6 +2,7 @@
 package io.varve.cli.io;
 
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,8 +31,10 @@ public final class Tool {
   private static final List<String> FOLDERS = List.of("/usr/sbin", "/sbin", "/usr/local/sbin");
 
   private final Path program;
+  private final Charset output;
 
-  private Tool(Path program) {
+  private Tool(Path program, Charset output) {
+    this.output = output;
     this.program = program;
   }
 
@@ -44,7 +47,12 @@ public final class Tool {
         .map(folder -> Path.of(folder, name))
         .filter(Files::isExecutable)
         .findFirst()
-        .map(Tool::new);
+        .map(program -> new Tool(program, StandardCharsets.UTF_8));
+  }
+
+  /// The same program, with one character for each byte of its output.
+  public Tool bytewise() {
+    return new Tool(program, StandardCharsets.ISO_8859_1);
   }
 
   public Path program() {
@@ -63,7 +71,7 @@ public final class Tool {
     builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
     Process process = builder.start();
     try {
-      String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      String text = new String(process.getInputStream().readAllBytes(), output);
       return new Result(process.waitFor(), text);
     } catch (InterruptedException e) {
       process.destroy();

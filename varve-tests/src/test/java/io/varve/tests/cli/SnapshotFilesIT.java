@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -140,10 +141,23 @@ class SnapshotFilesIT {
 
   @Test
   void aFileThatLiesInItsInodeKeepsItsLength() throws IOException {
+    // UTF-8, and two names in Latin-1 that look alike as UTF-8.
+    List<String> names = List.of("%C3%A4/%E2%82%AC", "%C3%A4/%E4", "%C3%A4/%f6");
+    Files.createDirectory(below(files, "%C3%A4"));
+    for (String name : names) {
+      Files.writeString(below(files, name), name);
+    }
     snapshot(image("inline_data"));
     copy("/etc/", out);
     copy("/etc/old name", out.resolve("single"));
     assertThat(out.resolve("old name")).hasSize(9);
     assertThat(out.resolve("single")).hasSize(9);
+    for (String name : names) {
+      assertThat(Files.readString(below(out, name))).isEqualTo(name);
+    }
+  }
+
+  private static Path below(Path folder, String escaped) {
+    return Path.of(URI.create(folder.toUri() + escaped));
   }
 }
