@@ -56,6 +56,31 @@ class ContractTest {
           Map.entry("completion", PEOPLE),
           Map.entry("help", PEOPLE));
 
+  /// Options that an operation leaves out.
+  private static final List<String> NO_FIELD =
+      List.of(
+          // For people at a terminal.
+          "listSnapshots --all-clones",
+          "showIo --reset",
+          "showIo --probe",
+          "showIo --writes",
+          "showIo --write-size",
+          "showIo --cluster-size",
+          "showIo --extended-l2",
+          // The path names one snapshot or job.
+          "deleteSnapshot --older-than",
+          "deleteSnapshot --keep-last",
+          "deleteVmSnapshot --undefine",
+          "runJob --pool",
+          // The field `address` has both.
+          "addVm --qmp",
+          "addVm --libvirt",
+          // NBD clients read the bytes and the map of a state.
+          "diffSnapshot --full",
+          "diffSnapshot --stream",
+          "diffSnapshot --no-checksum",
+          "diffSnapshot --base-checksum");
+
   /// Each operation that is a command.
   private static List<Map<String, Object>> operations() throws IOException {
     List<Map<String, Object>> operations = new ArrayList<>();
@@ -109,6 +134,27 @@ class ContractTest {
     assertThat(all).containsAll(there);
     all.removeAll(there);
     assertThat(all).isEqualTo(new TreeSet<>(NO_OPERATION.keySet()));
+  }
+
+  /// A refusal may name any option of its command as the cure.
+  @Test
+  void eachOptionHasAFieldOrAReasonToHaveNone() throws IOException {
+    List<String> missing = new ArrayList<>();
+    for (Map<String, Object> operation : operations()) {
+      CommandLine command = VARVE;
+      for (Object word : (List<?>) operation.get("x-command")) {
+        command = command.getSubcommands().getOrDefault(word.toString(), command);
+      }
+      for (var option : command.getCommandSpec().options()) {
+        String name = option.longestName();
+        if (VARVE.getCommandSpec().findOption(name) == null
+            && !option.hidden()
+            && options(operation).stream().noneMatch(List.of(option.names())::contains)) {
+          missing.add(operation.get("operationId") + " " + name);
+        }
+      }
+    }
+    assertThat(missing).containsExactlyInAnyOrderElementsOf(NO_FIELD);
   }
 
   private static void check(Map<String, Object> operation, List<String> wrong) throws IOException {

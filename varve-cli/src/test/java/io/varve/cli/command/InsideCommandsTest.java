@@ -255,4 +255,36 @@ class InsideCommandsTest {
       assertThat(answer.status() == 200).as(answer.body()).isEqualTo(shrink);
     }
   }
+
+  @Test
+  void optionsThatRefusalsNameAreFields() throws IOException {
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s", "kind", "storage"), 201);
+    post("/pools/p/disks/a/snapshots/s/copies", Map.of("to", "p/b"), 201);
+    api.send("DELETE", "/api/v1/pools/p/disks/b?grace=1h", null);
+    assertThat(get("/disks?deleted=true").body()).contains("p/b").doesNotContain("p/a");
+    assertThat(api.send("DELETE", "/api/v1/vms/none/disks?undefine=true", null).body())
+        .contains("vm-not-found");
+  }
+
+  @Test
+  void aListGivesItsOptionOnceForEachValue() throws IOException {
+    for (String name : List.of("x", "y", "z")) {
+      String body = JsonText.of(Map.of("file", folder + "/" + name, "format", "qcow2"));
+      assertThat(api.send("POST", "/api/v1/pools/p/disks/a/exports", body).isGood()).isTrue();
+    }
+    String first = folder + "/x";
+    post("/pools/p/adoptions", Map.of("name", "x", "file", first, "also", List.of("y=y")), 400);
+    List<String> also = List.of("y=" + folder + "/y", "z=" + folder + "/z");
+    post("/pools/p/adoptions", Map.of("name", "x", "file", first, "also", also), 201);
+    assertThat(varve.disks().list("p")).hasSize(4);
+  }
+
+  @Test
+  void falseTurnsASettingOff() throws IOException {
+    for (boolean on : List.of(true, false)) {
+      String body = JsonText.of(Map.of("what", "p", "keep", "24h", "quiesce", on));
+      assertThat(api.send("POST", "/api/v1/schedules", body).body())
+          .containsPattern("\"quiesce\" ?: ?" + on);
+    }
+  }
 }

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// - `x-command` of an operation has its words; `{name}` in them is a part of the path or a field
 ///   of the body
-/// - `x-option` of a field or a parameter is the option that it becomes
+/// - `x-option` of a field or a parameter is the option that it becomes, once for each value of a
+///   list; `x-option-off` is the option for `false`, where that differs from none
 final class Contract {
   private static final String FILE = "openapi.json";
   private static final Pattern PLACE = Pattern.compile("\\{(\\w+)}");
@@ -48,10 +49,12 @@ final class Contract {
       int status) {}
 
   /// @param flag the option takes no value: a request turns it on or off
-  record Option(String name, boolean flag) {
+  /// @param off the words that turn it off
+  /// @param many a request may have a list of values
+  record Option(String name, boolean flag, List<String> off, boolean many) {
     List<String> words(String value) {
       if (flag && value.equals("false")) {
-        return List.of();
+        return off;
       }
       return List.of(flag && value.equals("true") ? name : name + "=" + value);
     }
@@ -126,7 +129,8 @@ final class Contract {
       throws IOException {
     if (of.get("x-option") instanceof String option) {
       Object type = map(of.getOrDefault("schema", of)).get("type");
-      options.put(name, new Option(option, "boolean".equals(type)));
+      List<String> off = of.get("x-option-off") instanceof String word ? List.of(word) : List.of();
+      options.put(name, new Option(option, "boolean".equals(type), off, "array".equals(type)));
     }
   }
 
@@ -189,8 +193,17 @@ final class Contract {
       throws IOException {
     Route route = found.route;
     Map<String, String> given = new LinkedHashMap<>(query);
+    List<String> repeated = new ArrayList<>();
     if (!body.isBlank()) {
-      JsonText.object(body).forEach((name, value) -> give(given, name, value));
+      JsonText.object(body)
+          .forEach((name, value) -> {
+            Option option = route.options.get(name);
+            if (option != null && option.many && value instanceof List<?> list) {
+              list.forEach(each -> repeated.addAll(option.words(item(name, each))));
+            } else {
+              give(given, name, value);
+            }
+          });
     }
     Map<String, String> values = new HashMap<>(given);
     values.putAll(found.values);
@@ -208,7 +221,16 @@ final class Contract {
         words.addAll(option.words(value));
       }
     });
+    words.addAll(repeated);
     return words;
+  }
+
+  private static String item(String name, @Nullable Object value) {
+    if (!(value instanceof String text)) {
+      throw new IllegalArgumentException("'" + name + "' is a list of texts");
+    }
+    requireFullPath(name, text);
+    return text;
   }
 
   /// The working folder of the server means nothing to a client.
@@ -216,6 +238,7 @@ final class Contract {
     boolean relative =
         switch (name) {
           case "file", "folder" -> !value.startsWith("/");
+          case "also" -> value.matches("(?s)[^=]*=[^/].*");
           case "address" -> value.matches("(qmp|serve):[^/].*");
           default -> false;
         };
