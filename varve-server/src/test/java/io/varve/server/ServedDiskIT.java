@@ -301,4 +301,15 @@ class ServedDiskIT {
           .hasExactlyElementsOfTypes(ImageInUseException.class, BusyException.class);
     }
   }
+
+  @Test
+  void metricsNameClosedDisksToo() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE).withDisk("b", SIZE)) {
+      new NbdShell(bed.uri("p/b")).close();
+      bed.verbs.disks().rename(at("b"), "c");
+      String info = "varve_disk_info{disk=\"%s\",name=\"%s\"} 1";
+      assertThat(bed.call("GET", "/metrics", null).body())
+          .contains(info.formatted(bed.key("a"), "p/a"), info.formatted(bed.key("c"), "p/c"));
+    }
+  }
 }

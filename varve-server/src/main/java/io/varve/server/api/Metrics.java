@@ -33,9 +33,15 @@ final class Metrics {
   String text() {
     StringBuilder text = new StringBuilder();
     List<DiskOrders.Shown> shown = open.list();
-    head(text, "varve_disk_info", "gauge", "A disk that a client has open.");
-    for (DiskOrders.Shown disk : shown) {
-      line(text, "varve_disk_info", "disk=\"%s\",name=\"%s\"", disk.key(), disk.address(), 1);
+    head(text, "varve_disk_info", "gauge", "A disk that is attached, or has had a client.");
+    for (DiskHost.Known disk : disks.named()) {
+      line(
+          text,
+          "varve_disk_info",
+          "disk=\"%s\",name=\"%s\"",
+          disk.key(),
+          disk.address().toString(),
+          1);
     }
     head(text, "varve_disk_chain_depth", "gauge", "Layers of an open disk.");
     for (DiskOrders.Shown disk : shown) {

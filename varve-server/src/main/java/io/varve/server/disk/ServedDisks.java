@@ -18,9 +18,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -234,6 +236,30 @@ public final class ServedDisks implements Exports {
   /// What clients have asked for since the start, by key of the disk.
   public Map<String, DiskMeter> meters() {
     return Collections.unmodifiableMap(meters);
+  }
+
+  /// The disks and snapshots that are attached by name or have meters, unless the disk has gone.
+  public Collection<DiskHost.Known> named() {
+    Map<String, DiskHost.Known> named = new TreeMap<>();
+    for (String key : meters.keySet()) {
+      String[] parts = key.split("@", 2);
+      DiskHost.Known disk = host.find(parts[0]);
+      if (disk != null) {
+        named.put(
+            key, parts.length == 1 ? disk : new DiskHost.Known(disk.address().at(parts[1]), key));
+      }
+    }
+    for (String word : offers.words()) {
+      if (word.contains("/") && !Offers.isPattern(word)) {
+        try {
+          DiskHost.Known disk = host.find(DiskAddress.parse(word));
+          named.put(disk.key(), disk);
+        } catch (VarveException _) {
+          // It was deleted or renamed, or its pool is away.
+        }
+      }
+    }
+    return named.values();
   }
 
   /// Those that a client has open.
