@@ -220,7 +220,8 @@ public final class ServedDisks implements Exports {
           if (openNow(disk.key()) != null) {
             return DiskHost.Use.OPEN;
           }
-          if (resets.keeps(disk.key()) || Files.exists(notes.about(disk.key()))) {
+          boolean opening = open.containsKey(disk.key());
+          if (opening || resets.keeps(disk.key()) || Files.exists(notes.about(disk.key()))) {
             return DiskHost.Use.AWAITED;
           }
           // A pool that is served as a whole may have disks that VMs open as files.
