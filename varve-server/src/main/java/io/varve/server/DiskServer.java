@@ -28,6 +28,7 @@ import java.nio.file.attribute.GroupPrincipal;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A running server: NBD on one unix socket, the API on another.
@@ -220,6 +221,11 @@ public final class DiskServer implements Closeable {
   /// What is served.
   public ExportPlaces places() {
     return places;
+  }
+
+  /// Runs the jobs that are due, without waiting for [Upkeep].
+  void runJobs(Consumer<String> log) {
+    served.runJobs(log);
   }
 
   /// Where NBD clients connect.

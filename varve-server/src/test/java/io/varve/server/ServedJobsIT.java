@@ -32,6 +32,7 @@ class ServedJobsIT {
   @TempDir Path folder;
   private ServerBed bed;
   private ServerProcess server;
+  private boolean nudges = true;
 
   @BeforeEach
   void start() throws IOException {
@@ -53,8 +54,11 @@ class ServedJobsIT {
     bed.close();
   }
 
-  private void await(String job, JobState state) throws InterruptedException {
+  private void await(String job, JobState state) throws InterruptedException, IOException {
     for (int i = 0; i < 400 && bed.verbs.jobs().show(job).state() != state; i++) {
+      if (nudges) {
+        server.nudge();
+      }
       Thread.sleep(50);
     }
     JobView view = bed.verbs.jobs().show(job);
@@ -110,9 +114,10 @@ class ServedJobsIT {
       client.run("write -P 2 0 4k");
       client.run("write -z 1M 1M");
       String job = bed.verbs.clones().flatten(at("c")).toString();
-      bed.verbs.jobs().limit(job, 2 << 20);
+      bed.verbs.jobs().limit(job, 1024);
       await(job, JobState.RUNNING);
       client.run("write -P 3 4k 4k");
+      bed.verbs.jobs().limit(job, 0);
       await(job, JobState.DONE);
       assertThat(bed.openLayers()).isEqualTo(2);
       assertThat(bed.verbs.snapshots().list(at("c"))).isEmpty();
@@ -138,6 +143,8 @@ class ServedJobsIT {
   void noMergeStaysBehindInTheFamilyThatACloneHasLeft() throws Exception {
     try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
       String merge = leaveMerge(client).shortId();
+      // Once, the server finds a job by itself.
+      nudges = false;
       await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
       await(merge, JobState.DONE);
     }

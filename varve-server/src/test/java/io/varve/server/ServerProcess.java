@@ -65,7 +65,7 @@ final class ServerProcess implements Closeable {
     RunningVerbs verbs = new RunningVerbs();
     try (Varve varve =
             Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))));
-        DiskServer _ =
+        DiskServer server =
             DiskServer.start(
                 varve,
                 options,
@@ -74,8 +74,16 @@ final class ServerProcess implements Closeable {
                 },
                 verbs)) {
       System.out.println("ready");
-      System.in.transferTo(java.io.OutputStream.nullOutputStream());
+      while (System.in.read() >= 0) {
+        Thread.ofPlatform().daemon().start(() -> server.runJobs(System.err::println));
+      }
     }
+  }
+
+  /// Has it look for jobs now.
+  void nudge() throws IOException {
+    process.getOutputStream().write(0);
+    process.getOutputStream().flush();
   }
 
   /// Files and sockets that it has open.
