@@ -93,7 +93,12 @@ final class ServerBed implements AutoCloseable {
 
   /// Starts the server again, with words of a user.
   DiskServer serving(String... words) throws IOException {
-    return start(own, new ServeOptions(sockets, home, null, System.err::println, List.of(words)));
+    return serving(own, words);
+  }
+
+  DiskServer serving(Varve engine, String... words) throws IOException {
+    return start(
+        engine, new ServeOptions(sockets, home, null, System.err::println, List.of(words)));
   }
 
   /// Ends the server; another one may take its place.
