@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image;
 
+import java.nio.file.Path;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -9,6 +10,8 @@ public final class ImageInUseException extends ImageException {
   private static final long serialVersionUID = 1L;
 
   private final @Nullable String lock;
+
+  private @Nullable String file;
 
   /// Finds the whole message; null once it has.
   private transient @Nullable Supplier<String> search;
@@ -47,6 +50,19 @@ public final class ImageInUseException extends ImageException {
     ImageInUseException exception = new ImageInUseException(lock, message);
     exception.search = search;
     return exception;
+  }
+
+  /// As [#lacking(String, String, Supplier)], with [#file()].
+  public static ImageInUseException lacking(
+      Path file, String lock, String message, Supplier<String> search) {
+    ImageInUseException exception = lacking(lock, message, search);
+    exception.file = file.toString();
+    return exception;
+  }
+
+  /// The file whose image lock could not be had, or null.
+  public @Nullable Path file() {
+    return file == null ? null : Path.of(file);
   }
 
   @Override

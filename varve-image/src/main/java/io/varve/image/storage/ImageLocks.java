@@ -7,6 +7,7 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.storage.LockMode.Permission;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
+import java.nio.file.Path;
 
 /// QEMU's image locks: every lock is shared and one byte long, and says what its holder does (100 +
 /// permission) or denies to others (200 + permission). To come in, a program takes its own locks
@@ -115,7 +116,7 @@ final class ImageLocks {
     // Our own locks must go before anybody looks for the holder.
     locks.unlock(FIRST_BYTE, BYTES);
     return ImageInUseException.lacking(
-        lock, message(how, ""), () -> message(how, LockHolders.describe(file)));
+        Path.of(name), lock, message(how, ""), () -> message(how, LockHolders.describe(file)));
   }
 
   private String message(String how, String holders) {

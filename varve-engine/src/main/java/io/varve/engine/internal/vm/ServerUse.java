@@ -15,9 +15,6 @@ import org.jspecify.annotations.Nullable;
 /// Finds out whether Varve's own server is the program that has a file. It searches all processes,
 /// and the answer may be old: no safety rests on it.
 public final class ServerUse {
-  /// Follows the file in the message of a refused image lock.
-  private static final String IN_USE = ": image is in use: ";
-
   private ServerUse() {}
 
   /// True if the server has this layer open as a disk.
@@ -68,7 +65,7 @@ public final class ServerUse {
   private record Held(Path file, boolean written) {
     String words() {
       return file
-          + IN_USE
+          + ": image is in use: "
           + (written
               ? "varve serve writes to it for a client"
               : "varve serve has it open for a client or a job");
@@ -76,13 +73,11 @@ public final class ServerUse {
   }
 
   private static @Nullable Held held(ImageInUseException refusal) {
-    String message = String.valueOf(refusal.getMessage());
-    int end = message.indexOf(IN_USE);
-    if (end < 0) {
+    Path file = refusal.file();
+    if (file == null) {
       return null;
     }
     try {
-      Path file = Path.of(message.substring(0, end));
       return isOnlyServer(ImageUse.holders(file))
           ? new Held(file, ImageUse.of(file).written())
           : null;
