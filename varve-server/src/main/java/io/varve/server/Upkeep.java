@@ -7,6 +7,7 @@ import io.varve.server.disk.ServedDisks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -17,6 +18,11 @@ final class Upkeep {
   private static final Duration ALIVE = Duration.ofMillis(250);
 
   private final CountDownLatch ending = new CountDownLatch(1);
+
+  /// For the disks of guests that may come back. A verb of another program may hold one for long.
+  private static final Duration LONGEST_START = Duration.ofSeconds(3);
+
+  private final CompletableFuture<Boolean> begun = new CompletableFuture<>();
   private final ServedDisks disks;
   private final ExportPlaces places;
   private final GuestReverts reverts;
@@ -49,11 +55,13 @@ final class Upkeep {
     Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::lives));
     upkeep.guests.start();
     upkeep.jobs.start();
+    upkeep.begun.completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS).join();
     return upkeep;
   }
 
   private void seeToGuests() {
     attempt(disks::keepPlaces);
+    begun.complete(true);
     each(
         JOBS,
         () -> {
