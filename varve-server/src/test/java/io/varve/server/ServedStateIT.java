@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.server.client.ServeLink;
@@ -102,5 +103,45 @@ class ServedStateIT {
     assertThatThrownBy(() -> bed.verbs.vms().snapshot("vm", "s", spec))
         .isInstanceOfSatisfying(VarveException.class, e -> assertThat(e.cure()).contains(cure));
     assertThat(bed.verbs.snapshots().list(at("a"))).isEmpty();
+  }
+
+  @Test
+  void anotherClientDoesNotFreeTheDiskOfAGuestThatHasNotConnectedAgain() throws Exception {
+    try (QemuGuest guest = start()) {
+      snapshot(guest);
+      bed.end();
+      try (DiskServer next = bed.serving()) {
+        new NbdShell(bed.uri("p/a")).end();
+        awaitNoClient(next);
+
+        assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+            .hasMessageContaining("a client of varve serve has disk 'p/a' open");
+      }
+    }
+  }
+
+  @Test
+  void aClientThatHasComeBackFreesItsDiskWhenItLeaves() throws Exception {
+    bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+    try (NbdShell client = NbdShell.waiting(bed.server.socket(), "p/a")) {
+      client.run("sleep 20");
+      bed.end();
+      try (DiskServer next = bed.serving()) {
+        client.run("write -P 1 0 4k");
+        client.end();
+        awaitNoClient(next);
+
+        bed.verbs.snapshots().revert(at("a@s"), null);
+
+        assertThat(bed.read("a", 0)).isZero();
+      }
+    }
+  }
+
+  private static void awaitNoClient(DiskServer server) throws InterruptedException {
+    for (int i = 0; server.places().list().getFirst().clients() > 0; i++) {
+      assertThat(i).isLessThan(3000);
+      Thread.sleep(10);
+    }
   }
 }

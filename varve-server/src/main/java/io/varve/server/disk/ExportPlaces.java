@@ -144,7 +144,7 @@ public final class ExportPlaces {
 
   /// Called again and again; see [FormerClients].
   public void watchFormerClients() throws IOException {
-    disks.former().look(server);
+    disks.watchClients(server);
   }
 
   /// The word of the offers that a user means.

@@ -32,11 +32,12 @@ final class FormerClients {
   /// Replaced as a whole, under the lock of this.
   private volatile List<LostDisk> lost;
 
-  FormerClients(Varve varve, ServedDisks disks, Path socket) throws IOException {
+  FormerClients(Varve varve, ServedDisks disks, ClientProcesses processes, Path socket)
+      throws IOException {
     this.varve = varve;
     this.disks = disks;
     this.socket = socket;
-    this.processes = new ClientProcesses(socket);
+    this.processes = processes;
     this.note = socket.resolveSibling("lost-disks");
     this.lost = LostDisk.read(note);
   }
@@ -51,7 +52,7 @@ final class FormerClients {
     Set<Long> clients = new HashSet<>();
     Path file;
     try {
-      if (server.connections().stream().noneMatch(each -> each.export().equals(disk.name()))) {
+      if (disk.isKept()) {
         // The guest had it from the last server, and has not connected since.
         clients.addAll(GuestHost.of(varve).processes(disk.name(), socket));
       }
@@ -105,16 +106,14 @@ final class FormerClients {
         .toList();
   }
 
-  /// Called again and again: forgets processes that have ended.
-  void look(NbdServer server) throws IOException {
+  /// Called again and again: forgets processes that have ended. True if any is left.
+  boolean look() throws IOException {
     for (LostDisk each : lost) {
       if (!each.lives()) {
         replace(List.of(each), List.of());
       }
     }
-    if (!lost.isEmpty()) {
-      processes.settle(server);
-    }
+    return !lost.isEmpty();
   }
 
   private List<LostDisk> living(DiskAddress name) throws IOException {

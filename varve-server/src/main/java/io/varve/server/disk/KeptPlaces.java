@@ -8,7 +8,9 @@ import io.varve.engine.serve.GuestHost;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /// Disks that the server has open itself, since a guest had them from the last server. QEMU
@@ -23,18 +25,38 @@ final class KeptPlaces {
 
   private final Varve varve;
   private final ServedDisks disks;
-  private final ClientNotes notes;
+
   private final GuestResets resets;
   private final Path socket;
-  private final Map<String, OpenDisk> kept = new ConcurrentHashMap<>();
+  private final ClientProcesses processes;
+  private final List<String> awaited;
+  private final long started;
+  private final Map<String, Place> kept = new ConcurrentHashMap<>();
+
+  /// Disks that a later process has joined: a tool, or the VM started anew.
+  private final Set<String> visited = ConcurrentHashMap.newKeySet();
+
+  private final long firstLook = System.nanoTime() + COMING_BACK.toNanos();
   private volatile boolean ready;
-  private long nextLook = System.nanoTime() + COMING_BACK.toNanos();
+  private long nextLook = firstLook;
+
+  /// @param since by [ProcessClock]; the process of the guest is older
+  private record Place(OpenDisk disk, long since) {}
 
   /// @param socket where guests ask for their disks
-  KeptPlaces(Varve varve, ServedDisks disks, ClientNotes notes, GuestResets resets, Path socket) {
+  KeptPlaces(
+      Varve varve,
+      ServedDisks disks,
+      ClientNotes notes,
+      GuestResets resets,
+      ClientProcesses processes,
+      Path socket)
+      throws IOException {
+    this.processes = processes;
+    this.started = ProcessClock.now();
     this.resets = resets;
-    this.notes = notes;
-    this.ready = notes.awaited().isEmpty();
+    this.awaited = notes.awaited();
+    this.ready = awaited.isEmpty();
     this.varve = varve;
     this.disks = disks;
     this.socket = socket;
@@ -54,9 +76,14 @@ final class KeptPlaces {
         ready = true;
       }
     }
+    if (System.nanoTime() - firstLook < 0) {
+      return;
+    }
     boolean late = System.nanoTime() - nextLook > 0;
-    for (Map.Entry<String, OpenDisk> each : kept.entrySet()) {
-      if (late && !isHad(each.getValue())) {
+    for (Map.Entry<String, Place> each : kept.entrySet()) {
+      OpenDisk disk = each.getValue().disk;
+      boolean left = disk.clients() == 0 && visited.remove(each.getKey());
+      if ((late || left) && !isHad(disk)) {
         release(each.getKey());
       }
     }
@@ -70,43 +97,67 @@ final class KeptPlaces {
   }
 
   private void openAll() throws IOException {
-    for (String key : notes.awaited()) {
+    for (String key : awaited) {
       if (!resets.keeps(key)) {
-        keep(key);
+        keep(key, started);
       }
     }
   }
 
   /// From now on the disk is in use, until its guest has come back or has ended.
-  synchronized void keep(String key) throws IOException {
+  void keep(String key) throws IOException {
+    keep(key, ProcessClock.now());
+  }
+
+  private synchronized void keep(String key, long since) throws IOException {
     if (kept.containsKey(key)) {
       return;
     }
     DiskHost.Known disk = DiskHost.of(varve).find(key);
     if (disk != null) {
-      open(disk);
+      open(disk, since);
     }
   }
 
-  private void open(DiskHost.Known disk) throws IOException {
+  private void open(DiskHost.Known disk, long since) throws IOException {
     try {
       OpenDisk open = disks.join(disk);
       open.keep(true);
-      kept.put(disk.key(), open);
+      kept.put(disk.key(), new Place(open, since));
       if (open.clients() > 0) {
-        // It came first.
-        release(disk.key());
+        joined(disk.key());
       }
     } catch (VarveException _) {
       // Its guest is told why when it comes.
     }
   }
 
+  /// A client has joined a disk. The guest keeps its place itself from now on; a tool that looks at
+  /// the disk meanwhile does not.
+  void joined(String key) throws IOException {
+    Place place = kept.get(key);
+    if (place == null) {
+      return;
+    }
+    for (long process : processes.asking()) {
+      if (ProcessClock.startOf(process) >= place.since) {
+        visited.add(key);
+        return;
+      }
+    }
+    release(key);
+  }
+
+  boolean isAnyKept() {
+    return !kept.isEmpty();
+  }
+
   void release(String key) throws IOException {
-    OpenDisk disk = kept.remove(key);
-    if (disk != null) {
-      disk.keep(false);
-      disks.leave(disk);
+    visited.remove(key);
+    Place place = kept.remove(key);
+    if (place != null) {
+      place.disk.keep(false);
+      disks.leave(place.disk);
     }
   }
 

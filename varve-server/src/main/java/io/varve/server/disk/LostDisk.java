@@ -3,7 +3,6 @@ package io.varve.server.disk;
 
 import io.varve.engine.DiskAddress;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -16,34 +15,17 @@ import java.util.List;
 /// @param started tells the process from a later one with its number
 /// @param disk the name by which it asks again
 /// @param content differs after each change of the disk
-record LostDisk(long process, String started, DiskAddress disk, String content) {
-  /// `starttime` of proc_pid_stat(5), counted from the field behind the program's name.
-  private static final int START = 19;
-
+record LostDisk(long process, long started, DiskAddress disk, String content) {
   static LostDisk of(long process, DiskAddress disk, String content) throws IOException {
-    return new LostDisk(process, started(process), disk, content);
+    return new LostDisk(process, ProcessClock.startOf(process), disk, content);
   }
 
   LostDisk with(String other) {
     return new LostDisk(process, started, disk, other);
   }
 
-  /// Empty if the process has ended.
-  private static String started(long process) throws IOException {
-    Path file = Path.of("/proc", Long.toString(process), "stat");
-    try {
-      String stat = Files.readString(file, StandardCharsets.ISO_8859_1);
-      return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[START];
-    } catch (IOException e) {
-      if (Files.isReadable(file)) {
-        throw e;
-      }
-      return "";
-    }
-  }
-
   boolean lives() throws IOException {
-    return !started.isEmpty() && started.equals(started(process));
+    return started != ProcessClock.UNKNOWN && started == ProcessClock.startOf(process);
   }
 
   /// A name without a pool may lead into another pool by now.
@@ -60,7 +42,11 @@ record LostDisk(long process, String started, DiskAddress disk, String content) 
         .skip(1)
         .map(line -> line.split("\t", 4))
         .map(part ->
-            new LostDisk(Long.parseLong(part[0]), part[1], DiskAddress.parse(part[2]), part[3]))
+            new LostDisk(
+                Long.parseLong(part[0]),
+                Long.parseLong(part[1]),
+                DiskAddress.parse(part[2]),
+                part[3]))
         .toList();
   }
 

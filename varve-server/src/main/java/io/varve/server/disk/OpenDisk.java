@@ -154,6 +154,10 @@ final class OpenDisk {
     return kept ? clients - 1 : clients;
   }
 
+  synchronized boolean isKept() {
+    return kept;
+  }
+
   /// One that has joined is the server itself, in the place of a client that may come back.
   synchronized void keep(boolean now) {
     kept = now;

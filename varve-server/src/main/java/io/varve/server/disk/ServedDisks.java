@@ -39,6 +39,7 @@ public final class ServedDisks implements Exports {
   private final KeptPlaces places;
   private final PausedGuests paused;
   private final FormerClients former;
+  private final ClientProcesses processes;
   private final Map<String, OpenDisk> open = new ConcurrentHashMap<>();
   private final Map<String, DiskMeter> meters = new ConcurrentHashMap<>();
 
@@ -46,8 +47,9 @@ public final class ServedDisks implements Exports {
   /// @param socket where clients ask for disks
   public ServedDisks(Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket)
       throws IOException {
-    this.former = new FormerClients(varve, this, socket);
-    this.places = new KeptPlaces(varve, this, notes, resets, socket);
+    this.processes = new ClientProcesses(socket);
+    this.former = new FormerClients(varve, this, processes, socket);
+    this.places = new KeptPlaces(varve, this, notes, resets, processes, socket);
     this.paused = new PausedGuests(GuestHost.of(varve), socket, this::use);
     this.resets = resets;
     this.notes = notes;
@@ -76,8 +78,7 @@ public final class ServedDisks implements Exports {
     }
     try {
       OpenDisk disk = admit(DiskAddress.parse(name), known);
-      // The guest is back, and keeps its place itself.
-      places.release(known.key());
+
       return new Opened(disk.name(), export(disk));
     } catch (VarveException e) {
       throw ExportRefusedException.because((e.reason() + ". " + e.cure()).strip());
@@ -89,6 +90,7 @@ public final class ServedDisks implements Exports {
     OpenDisk disk = join(known);
     try {
       former.admit(asking, disk);
+      places.joined(known.key());
       return disk;
     } catch (IOException | RuntimeException e) {
       leave(disk);
@@ -171,6 +173,13 @@ public final class ServedDisks implements Exports {
     places.release(disk.known().key());
     server.disconnect(disk.name());
     paused.connectionsEnded();
+  }
+
+  /// Tells new connections from old ones, as long as the process of a new one matters.
+  void watchClients(NbdServer server) throws IOException {
+    if (former.look() || places.isAnyKept()) {
+      processes.settle(server);
+    }
   }
 
   FormerClients former() {

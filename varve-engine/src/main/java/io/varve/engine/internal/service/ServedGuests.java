@@ -133,16 +133,8 @@ final class ServedGuests {
   /// Whether a VM has the disk. One that got it while it ran has it not in its command line:
   /// libvirt tells, or the VM itself.
   boolean isHad(String disk, Path socket) throws IOException {
-    for (long process : processes("")) {
-      String line = String.valueOf(commandLine(PROC.resolve(Long.toString(process))));
-      if (line.contains(socket.toString()) && line.contains(disk)) {
-        return true;
-      }
-      for (String address : Runners.addressesOf(process)) {
-        if (address.startsWith(LIBVIRT) && has(address, List.of(disk), socket)) {
-          return true;
-        }
-      }
+    if (!processesWith(disk, socket).isEmpty()) {
+      return true;
     }
     for (VmBook.Entry each : parts.runners().book().all()) {
       String guest = programOf(each);
