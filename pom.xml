@@ -66,6 +66,8 @@
     <!-- Further JVM arguments of the tests of a module. The second compiler takes more time from most
          tests than it gives back. Modules with long loops or racing threads keep it. -->
     <varve.test.args>-XX:TieredStopAtLevel=1</varve.test.args>
+    <!-- The same for tests whose names end in IT. -->
+    <varve.it.args>${varve.test.args}</varve.it.args>
     <!-- JVMs that share the test classes of a module: many tests wait for a disk or for a process. -->
     <varve.forks>3</varve.forks>
     <!-- One printed seed reproduces a run; 0 or less means: each test chooses for itself. -->
@@ -269,7 +271,7 @@
           <artifactId>maven-failsafe-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>--enable-native-access=${varve.native} --illegal-native-access=deny -Xmx1g -XX:+UseSerialGC ${varve.test.args}</argLine>
+            <argLine>--enable-native-access=${varve.native} --illegal-native-access=deny -Xmx1g -XX:+UseSerialGC ${varve.it.args}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${varve.forks}</forkCount>
             <!-- A test that never ends must not take the run with it. -->

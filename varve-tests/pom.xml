@@ -16,6 +16,7 @@
 
   <properties>
     <varve.test.args/>
+    <varve.it.args>-XX:TieredStopAtLevel=1</varve.it.args>
   </properties>
 
   <dependencies>
