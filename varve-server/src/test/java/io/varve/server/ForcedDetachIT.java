@@ -109,6 +109,7 @@ class ForcedDetachIT {
     lose();
     bed.server.places().attach("p/a");
     connect("p/a").close();
+    ServerBed.awaitNoClient(bed.server);
     bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
     connect("p/a").close();
   }

@@ -306,6 +306,7 @@ class ServedDiskIT {
   void metricsNameClosedDisksToo() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE).withDisk("b", SIZE)) {
       new NbdShell(bed.uri("p/b")).close();
+      ServerBed.awaitNoClient(bed.server);
       bed.verbs.disks().rename(at("b"), "c");
       String info = "varve_disk_info{disk=\"%s\",name=\"%s\"} 1";
       assertThat(bed.call("GET", "/metrics", null).body())

@@ -112,7 +112,7 @@ class ServedStateIT {
       bed.end();
       try (DiskServer next = bed.serving()) {
         new NbdShell(bed.uri("p/a")).end();
-        awaitNoClient(next);
+        ServerBed.awaitNoClient(next);
 
         assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
             .hasMessageContaining("a client of varve serve has disk 'p/a' open");
@@ -129,19 +129,12 @@ class ServedStateIT {
       try (DiskServer next = bed.serving()) {
         client.run("write -P 1 0 4k");
         client.end();
-        awaitNoClient(next);
+        ServerBed.awaitNoClient(next);
 
         bed.verbs.snapshots().revert(at("a@s"), null);
 
         assertThat(bed.read("a", 0)).isZero();
       }
-    }
-  }
-
-  private static void awaitNoClient(DiskServer server) throws InterruptedException {
-    for (int i = 0; server.places().list().getFirst().clients() > 0; i++) {
-      assertThat(i).isLessThan(3000);
-      Thread.sleep(10);
     }
   }
 }

@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 
 /// A server with a pool `p` in a temporary folder, and a second engine beside it: another program
 /// with the same home.
@@ -110,6 +111,14 @@ final class ServerBed implements AutoCloseable {
     verbs.disks().create("p", name, DiskSpec.of(size));
     server.places().attach("p/" + name);
     return this;
+  }
+
+  /// The server notices the end of a client a moment after it.
+  static void awaitNoClient(DiskServer server) {
+    for (int i = 0; server.places().list().stream().anyMatch(each -> each.clients() > 0); i++) {
+      assertThat(i).isLessThan(3000);
+      LockSupport.parkNanos(10_000_000);
+    }
   }
 
   static DiskAddress at(String address) {
