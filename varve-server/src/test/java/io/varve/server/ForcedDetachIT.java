@@ -94,6 +94,7 @@ class ForcedDetachIT {
     bed.withDisk("b", SIZE);
     try (NbdClient _ = connect("p/b")) {
       lose();
+      bed.verbs.snapshots().revert(at("a@s"), null);
       bed.server.places().attach("p/a");
       for (int i = 0; i < 2; i++) {
         try (NbdShell other = new NbdShell(bed.uri("p/a"))) {
@@ -128,5 +129,17 @@ class ForcedDetachIT {
         assertThat(next.places().refused("p/a")).isEmpty();
       }
     }
+  }
+
+  @Test
+  void anUnchangedDiskWaitsForItsIdleGuestThroughASnapshot() throws IOException {
+    lose();
+    bed.server.places().attach("p/a");
+
+    bed.verbs.snapshots().create(at("a"), "hourly", SnapshotKindChoice.AUTO);
+
+    assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+        .hasMessageContaining("has disk 'p/a' open");
+    connect("p/a").close();
   }
 }

@@ -71,6 +71,7 @@ public final class ExportPlaces {
   /// Serves a disk or a snapshot from now on, also after the next start.
   public Place attach(String disk) throws IOException {
     DiskAddress address = attach(varve, offers, disk);
+    disks.former().attached(host.find(address));
     return place(address, varve.disks().show(address.diskOnly()).size());
   }
 

@@ -14,8 +14,11 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 
 /// Processes that have lost a disk by force. Each gets that name again only with the content that
 /// it remembers: it would damage any other. Any thread.
@@ -31,6 +34,10 @@ final class FormerClients {
 
   /// Replaced as a whole, under the lock of this.
   private volatile List<LostDisk> lost;
+
+  /// Disks that were unchanged at their `attach`. No verb replaces their content while they stay
+  /// open.
+  private final Map<LostDisk, OpenDisk> returned = new ConcurrentHashMap<>();
 
   FormerClients(Varve varve, ServedDisks disks, ClientProcesses processes, Path socket)
       throws IOException {
@@ -71,6 +78,26 @@ final class FormerClients {
     replace(noted, noted.stream().map(each -> each.with(content)).toList());
   }
 
+  /// Keeps an unchanged disk for the processes that lost it: an idle guest connects late.
+  void attached(DiskHost.Known known) throws IOException {
+    List<Long> refused = refused(known);
+    for (LostDisk each : living(known.address())) {
+      if (!refused.contains(each.process())) {
+        disks.keepPlace(known.key());
+        OpenDisk disk = disks.openNow(known.key());
+        if (disk != null && fits(each, known, disk.held().file())) {
+          returned.put(each, disk);
+        }
+      }
+    }
+  }
+
+  private boolean fits(LostDisk client, DiskHost.Known disk, Path active) throws IOException {
+    OpenDisk kept = returned.get(client);
+    return (kept != null && kept == disks.openNow(disk.key()))
+        || client.content().equals(content(disk, active));
+  }
+
   /// The processes that have lost a disk of this name, and may be the client that asks for it now.
   List<LostDisk> askingFor(DiskAddress name) throws IOException {
     List<LostDisk> named = living(name);
@@ -83,34 +110,35 @@ final class FormerClients {
   /// @param disk joined by the caller, so that it stays unchanged
   void admit(List<LostDisk> asking, OpenDisk disk) throws IOException {
     for (LostDisk each : asking) {
-      if (!each.content().equals(content(disk.known(), disk.held().file()))) {
+      if (!fits(each, disk.known(), disk.held().file())) {
         throw ExportRefusedException.because(
             "disk '%s' has changed since it was taken from process %d. End that process, then start its VM again"
                 .formatted(disk.name(), each.process()));
       }
     }
-    replace(asking, List.of());
+  }
+
+  /// They have their disk again.
+  void forget(List<LostDisk> back) throws IOException {
+    replace(back, List.of());
   }
 
   /// The processes that do not get this disk.
   List<Long> refused(DiskHost.Known disk) throws IOException {
-    List<LostDisk> named = living(disk.address());
-    if (named.isEmpty()) {
-      return List.of();
+    Set<Long> refused = new TreeSet<>();
+    for (LostDisk each : living(disk.address())) {
+      if (!fits(each, disk, DiskHost.of(varve).files(List.of(disk.address())).getFirst())) {
+        refused.add(each.process());
+      }
     }
-    String now = content(disk, DiskHost.of(varve).files(List.of(disk.address())).getFirst());
-    return named.stream()
-        .filter(each -> !each.content().equals(now))
-        .map(LostDisk::process)
-        .distinct()
-        .toList();
+    return List.copyOf(refused);
   }
 
   /// Called again and again: forgets processes that have ended. True if any is left.
   boolean look() throws IOException {
     for (LostDisk each : lost) {
       if (!each.lives()) {
-        replace(List.of(each), List.of());
+        forget(List.of(each));
       }
     }
     return !lost.isEmpty();
@@ -137,6 +165,7 @@ final class FormerClients {
   private synchronized void replace(List<LostDisk> old, List<LostDisk> fresh) throws IOException {
     List<LostDisk> next = new ArrayList<>(lost);
     old.forEach(next::remove);
+    old.forEach(returned::remove);
     next.addAll(fresh);
     if (!next.equals(lost)) {
       lost = List.copyOf(next);

@@ -91,6 +91,10 @@ public final class ServedDisks implements Exports {
     try {
       former.admit(asking, disk);
       places.joined(known.key());
+      // Else the client may be a tool, while the guest asks for another disk.
+      if (!disk.isKept()) {
+        former.forget(asking);
+      }
       return disk;
     } catch (IOException | RuntimeException e) {
       leave(disk);
