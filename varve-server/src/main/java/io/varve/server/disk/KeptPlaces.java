@@ -139,13 +139,17 @@ final class KeptPlaces {
     if (place == null) {
       return;
     }
-    for (long process : processes.asking()) {
-      if (ProcessClock.startOf(process) >= place.since) {
-        visited.add(key);
-        return;
-      }
+    Set<Long> asking = processes.asking();
+    boolean guest = !asking.isEmpty();
+    for (long process : asking) {
+      long start = ProcessClock.startOf(process);
+      guest &= start != ProcessClock.UNKNOWN && start < place.since;
     }
-    release(key);
+    if (guest) {
+      release(key);
+    } else {
+      visited.add(key);
+    }
   }
 
   boolean isAnyKept() {
