@@ -126,16 +126,29 @@ public final class ExportPlaces {
           "Shut its VM down first, or take the disk from it (--force).");
     }
     offers.remove(offered);
-    for (OpenDisk disk : lost) {
-      if (disk.known().address().snapshot() == null) {
-        disks.former().take(server, disk);
-      } else {
-        disks.takeFrom(server, disk);
-      }
-    }
+    takeAll(lost);
     return offered.indexOf('/') < 0 || Offers.isPattern(offered)
         ? List.of()
         : offers.wordsFor(DiskAddress.parse(offered));
+  }
+
+  /// Goes on after a failure: no offer is left by which the rest could be detached.
+  private void takeAll(List<OpenDisk> lost) throws IOException {
+    IOException failure = null;
+    for (OpenDisk disk : lost) {
+      try {
+        if (disk.known().address().snapshot() == null) {
+          disks.former().take(server, disk);
+        } else {
+          disks.takeFrom(server, disk);
+        }
+      } catch (IOException e) {
+        failure = failure == null ? e : failure;
+      }
+    }
+    if (failure != null) {
+      throw failure;
+    }
   }
 
   /// The processes that do not get a disk, since it has changed after they lost it.
