@@ -152,10 +152,7 @@ final class ServedGuests {
   List<Long> processesWith(String disk, Path socket) throws IOException {
     List<String> known =
         parts.runners().book().all().stream().map(ServedGuests::programOf).toList();
-    // A client may leave the pool out.
-    Pattern named =
-        Pattern.compile(
-            "[/=\"]" + Pattern.quote(disk.substring(disk.indexOf('/') + 1)) + "[,?\"\\x00]");
+    Pattern named = asExport(disk);
     List<Long> found = new ArrayList<>();
     for (long process : processes("")) {
       String line = String.valueOf(commandLine(PROC.resolve(Long.toString(process))));
@@ -167,6 +164,15 @@ final class ServedGuests {
       }
     }
     return found;
+  }
+
+  /// Finds a disk in QEMU's options, JSON or URIs. A client may leave the pool out.
+  static Pattern asExport(String disk) {
+    int name = disk.indexOf('/') + 1;
+    return Pattern.compile(
+        "(export(name)?=|export['\"]\\s*:\\s*['\"]|:///)(%s)?%s[,?'\"\\x00]"
+            .formatted(
+                Pattern.quote(disk.substring(0, name)), Pattern.quote(disk.substring(name))));
   }
 
   private static boolean has(String address, List<String> disks, Path socket) {
