@@ -313,4 +313,24 @@ class ServedDiskIT {
           .contains(info.formatted(bed.key("a"), "p/a"), info.formatted(bed.key("c"), "p/c"));
     }
   }
+
+  @Test
+  void metricsCountBytesRequestsLayersAndPauses() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
+        NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      client.run("write 0 8k");
+      client.run("read 0 4k");
+      bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+
+      String text = bed.call("GET", "/metrics", null).body();
+
+      assertThat(text.replace("disk=\"" + bed.key("a") + '"', "a"))
+          .contains(
+              "varve_disk_written_bytes_total{a} 8192\n",
+              "varve_disk_read_bytes_total{a} 4096\n",
+              "varve_disk_chain_depth{a} 2\n",
+              "varve_vm_pause_seconds_count{a} 1\n")
+          .containsPattern("varve_disk_request_duration_seconds_count\\{a,\\w+=\"write\"} 1\n");
+    }
+  }
 }

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A guest writes numbers to a served disk, while snapshots and clones come and go, layers are
 /// merged, and its server is killed. `varve.iterations` is the number of snapshots; every tenth
-/// comes after a kill, and every fourth with a clone.
+/// comes after a kill, as many after a restart, and every fourth with a clone.
 @Tag("interop")
 class ServedGuestIT {
   private static final int SNAPSHOTS = 5;
@@ -46,8 +46,12 @@ class ServedGuestIT {
         List<DiskAddress> there = new ArrayList<>();
         for (int i = 1; i <= snapshots; i++) {
           guest.awaitProgress();
-          if (i % BETWEEN_KILLS == BETWEEN_KILLS / 2) {
-            server.kill();
+          if (i % (BETWEEN_KILLS / 2) == 0) {
+            if (i % BETWEEN_KILLS == 0) {
+              server.close();
+            } else {
+              server.kill();
+            }
             server = new ServerProcess(bed.home, bed.sockets);
             guest.awaitProgress();
           }
