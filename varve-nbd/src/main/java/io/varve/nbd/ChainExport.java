@@ -95,9 +95,11 @@ public final class ChainExport implements Export {
     return true;
   }
 
-  /// An index notes zeros in a moment; a file without one needs a store that can punch.
-  private boolean zeroesFast() {
-    return disk.top().format() != LayerFormat.RAW || disk.top().storage().capabilities().punch();
+  /// The index of version 3 notes zeros in a moment. A raw file needs a store that can punch.
+  private boolean zeroesFast() throws IOException {
+    return disk.top() instanceof Qcow2Layer layer
+        ? layer.info().version() >= 3
+        : disk.top().format() != LayerFormat.RAW || disk.top().storage().capabilities().punch();
   }
 
   @Override

@@ -113,27 +113,16 @@ class HostileClientTest {
   @Test
   void requestsOutsideTheDiskFailByThemselves() throws IOException {
     try (RawPeer peer = RawPeer.withDisk(served.socket, "disk")) {
-      assertThat(error(peer, Command.READ, 0, SIZE - 1, 2)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.READ, 0, -4096, 4096)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.READ, 0, 0, -1)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.WRITE_ZEROES, 0, SIZE, 1)).isEqualTo(ErrorNumber.ENOSPC);
-      assertThat(error(peer, Command.TRIM, 0, SIZE, 1)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.BLOCK_STATUS, 0, 0, 1)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, 77, 0, 0, 1)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.FLUSH, 1 << 9, 0, 0)).isEqualTo(ErrorNumber.EINVAL);
-      assertThat(error(peer, Command.FLUSH, 0, 0, 0)).isZero();
+      assertThat(peer.error(Command.READ, 0, SIZE - 1, 2)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.READ, 0, -4096, 4096)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.READ, 0, 0, -1)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.WRITE_ZEROES, 0, SIZE, 1)).isEqualTo(ErrorNumber.ENOSPC);
+      assertThat(peer.error(Command.TRIM, 0, SIZE, 1)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.BLOCK_STATUS, 0, 0, 1)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(77, 0, 0, 1)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.FLUSH, 1 << 9, 0, 0)).isEqualTo(ErrorNumber.EINVAL);
+      assertThat(peer.error(Command.FLUSH, 0, 0, 0)).isZero();
     }
-  }
-
-  private static int error(RawPeer peer, int command, int flags, long offset, int length)
-      throws IOException {
-    ByteBuffer request = ByteBuffer.allocate(RequestHeader.LENGTH);
-    RequestHeader.encode(request, false, command, flags, 42, offset, length);
-    peer.send(request);
-    ByteBuffer reply = peer.receive(ReplyHeader.SIMPLE_LENGTH);
-    assertThat(reply.getInt(0)).isEqualTo(ReplyHeader.SIMPLE);
-    assertThat(reply.getLong(8)).isEqualTo(42);
-    return reply.getInt(4);
   }
 
   @Test
@@ -143,7 +132,7 @@ class HostileClientTest {
       RequestHeader.encode(request, false, Command.WRITE, 0, 1, SIZE - 1, 5000);
       peer.send(request.position(request.limit()));
       assertThat(peer.receive(ReplyHeader.SIMPLE_LENGTH).getInt(4)).isEqualTo(ErrorNumber.ENOSPC);
-      assertThat(error(peer, Command.FLUSH, 0, 0, 0)).isZero();
+      assertThat(peer.error(Command.FLUSH, 0, 0, 0)).isZero();
     }
   }
 

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.nbd.protocol.Greeting;
 import io.varve.nbd.protocol.Option;
 import io.varve.nbd.protocol.OptionReply;
+import io.varve.nbd.protocol.ReplyHeader;
+import io.varve.nbd.protocol.RequestHeader;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -63,6 +67,16 @@ final class RawPeer implements Closeable {
     int type = header.getInt(12);
     receive(header.getInt(16));
     return type;
+  }
+
+  int error(int command, int flags, long offset, int length) throws IOException {
+    ByteBuffer request = ByteBuffer.allocate(RequestHeader.LENGTH);
+    RequestHeader.encode(request, false, command, flags, 42, offset, length);
+    send(request);
+    ByteBuffer reply = receive(ReplyHeader.SIMPLE_LENGTH);
+    assertThat(reply.getInt(0)).isEqualTo(ReplyHeader.SIMPLE);
+    assertThat(reply.getLong(8)).isEqualTo(42);
+    return reply.getInt(4);
   }
 
   ByteBuffer receive(int count) throws IOException {
