@@ -124,6 +124,18 @@ final class Aside {
     }
   }
 
+  /// Reads a range ahead, and answers the request after that.
+  void cache(long cookie, long offset, long length) throws IOException {
+    start(
+        cookie,
+        offset,
+        false,
+        () -> {
+          export.cache(offset, length);
+          return 0;
+        });
+  }
+
   /// Zeroes or trims a range, and answers the request after that.
   void run(RequestHeader request, Gates.Gate gate) throws IOException {
     long offset = request.offset();

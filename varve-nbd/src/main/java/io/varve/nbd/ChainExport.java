@@ -21,6 +21,9 @@ import java.util.function.Predicate;
 ///
 /// Any number of connections may share one: a flush covers what all of them have written.
 public final class ChainExport implements Export {
+  /// Of one request. The server waits for requests when it ends.
+  private static final long MOST_CACHED = 32 << 20;
+
   private final Chain disk;
   private final boolean readOnly;
   private final boolean owned;
@@ -105,6 +108,16 @@ public final class ChainExport implements Export {
   @Override
   public void trim(long offset, long length) throws IOException {
     disk.discard(GuestOffset.of(offset), length);
+  }
+
+  /// Reads the range into the page cache of the host.
+  @Override
+  public void cache(long offset, long length) throws IOException {
+    long end = offset + Math.min(length, MOST_CACHED);
+    ByteBuffer piece = ByteBuffer.allocate(64 << 10);
+    for (long at = offset; at < end; at += piece.capacity()) {
+      read(at, piece.clear().limit((int) Math.min(piece.capacity(), end - at)));
+    }
   }
 
   @Override

@@ -112,7 +112,7 @@ final class Transmission {
       case Command.WRITE -> write();
       case Command.FLUSH -> aside.flush(header.cookie(), header.offset());
       case Command.TRIM, Command.WRITE_ZEROES -> aside.run(header, gate);
-      default -> cache();
+      default -> aside.cache(header.cookie(), header.offset(), header.length());
     }
   }
 
@@ -242,15 +242,5 @@ final class Transmission {
       gate.leave(pass);
       bytes.limit(arrived);
     }
-  }
-
-  private void cache() throws IOException {
-    try {
-      export.cache(header.offset(), header.length());
-    } catch (IOException | RuntimeException e) {
-      fail(aside.numberOf(e));
-      return;
-    }
-    replies.done(header.cookie(), header.offset());
   }
 }

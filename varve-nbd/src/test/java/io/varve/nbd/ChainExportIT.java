@@ -4,14 +4,21 @@ package io.varve.nbd;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.LayerFormat;
+import io.varve.image.chain.Chain;
+import io.varve.image.chain.ChainOptions;
+import io.varve.image.chain.OpenGate;
+import io.varve.image.storage.ForwardingStorage;
 import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.ErrorNumber;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -45,6 +52,33 @@ class ChainExportIT {
 
       assertThat(peer.error(Command.READ, 0, 0, 1)).isZero();
       assertThat(peer.receive(1).get()).isEqualTo((byte) (flags ? 0 : 5));
+    }
+  }
+
+  @Test
+  void cacheReadsTheDataOfItsRange() throws IOException {
+    AtomicLong read = new AtomicLong();
+    ChainOptions counting =
+        ChainOptions.readOnly(OpenGate.anyPlainFile())
+            .withWrap(file ->
+                new ForwardingStorage(file) {
+                  @Override
+                  public void read(long position, ByteBuffer dst) throws IOException {
+                    read.addAndGet(dst.remaining());
+                    super.read(position, dst);
+                  }
+                });
+    Path socket = folder.resolve("s");
+    try (Chain chain = Chain.open(overlay("1.1"), LayerFormat.QCOW2, counting);
+        NbdServer _ =
+            NbdServer.start(
+                ServerOptions.unix(socket), Exports.one("", ChainExport.shared(chain, true)));
+        RawPeer peer = RawPeer.withDisk(socket, "")) {
+      read.set(0);
+
+      assertThat(peer.error(Command.CACHE, 0, MIB / 2, 7 * MIB)).isZero();
+
+      assertThat(read.get()).isBetween(MIB / 2L, MIB - 1L);
     }
   }
 }
