@@ -140,6 +140,7 @@ class InsideCommandsTest {
 
     assertThat(awaitEnd(begin("/pools/p/disks/a/copies", copy)))
         .containsEntry("state", "done")
+        .hasEntrySatisfying("doneBytes", done -> assertThat((Long) done).isPositive())
         .containsKey("result");
     assertThat(get("/pools/p/disks/copy").status()).isEqualTo(200);
   }
