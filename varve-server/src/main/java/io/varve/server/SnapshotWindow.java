@@ -27,7 +27,9 @@ public final class SnapshotWindow implements Closeable {
     this.folder = folder;
   }
 
-  public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
+  /// Exports the snapshot from the byte `start` on.
+  public static SnapshotWindow open(Varve varve, DiskAddress snapshot, long start)
+      throws IOException {
     HeldDisk held = DiskHost.of(varve).open(snapshot);
     try {
       Path folder = Files.createTempDirectory("varve");
@@ -35,7 +37,7 @@ public final class SnapshotWindow implements Closeable {
           held,
           NbdServer.start(
               ServerOptions.unix(folder.resolve("nbd")),
-              Exports.one("", ChainExport.shared(held.chain(), true))),
+              Exports.one("", new TailExport(ChainExport.shared(held.chain(), true), start))),
           folder);
     } catch (IOException | RuntimeException e) {
       held.close();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
 /// An entry of a folder in a guest's file system.
@@ -39,7 +40,7 @@ record GuestFile(long inode, String rawName, Kind kind, long size) {
   }
 
   String name() {
-    return GuestFiles.readable(rawName);
+    return readable(rawName);
   }
 
   boolean isFolder() {
@@ -54,8 +55,13 @@ record GuestFile(long inode, String rawName, Kind kind, long size) {
     return rawName.equals(".") || rawName.equals("..");
   }
 
-  /// Names it for debugfs.
-  String handle() {
-    return "<" + inode + ">";
+  /// Decodes text that has a character for each byte. The names of a guest may have any encoding.
+  static String readable(String bytes) {
+    return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
+  }
+
+  /// The reverse of [#readable].
+  static String raw(String text) {
+    return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
   }
 }

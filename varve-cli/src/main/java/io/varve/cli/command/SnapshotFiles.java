@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
 import io.varve.cli.io.Partitions;
+import io.varve.cli.io.Tool;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
@@ -11,6 +12,7 @@ import io.varve.server.SnapshotWindow;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,14 +70,28 @@ final class SnapshotFiles extends Action {
       throw new UsageException("'%s' is no full path".formatted(path), "write it from the root: /");
     }
     long start = fileSystem(session.varve(), address);
-    try (SnapshotWindow window = SnapshotWindow.open(session.varve(), address);
-        GuestFiles files = GuestFiles.open(window.uri(), start, session.terminal())) {
-      Path target = to;
-      if (target == null) {
-        list(session, files);
-      } else {
-        copy(session, files, target);
-      }
+    String programs = session.terminal().variable("PATH");
+    try (SnapshotWindow window = SnapshotWindow.open(session.varve(), address, start);
+        FuseMount disk = new FuseMount(programs)) {
+      disk.start(require("nbdfuse", "libnbd-bin", programs), "-r", disk.point(), window.uri());
+      Path file = disk.point().resolve("nbd");
+      read(session, new ExtFiles(new Debugfs(require("debugfs", "e2fsprogs", programs), file)));
+    }
+  }
+
+  private static Tool require(String name, String packaged, String searchPath) {
+    return Tool.find(name, searchPath)
+        .orElseThrow(() ->
+            new UsageException(
+                "this needs the program " + name, "install it: apt install " + packaged));
+  }
+
+  private void read(Session session, GuestFiles files) throws IOException {
+    Path target = to;
+    if (target == null) {
+      list(session, files);
+    } else {
+      copy(session, files, target);
     }
   }
 
@@ -110,10 +126,8 @@ final class SnapshotFiles extends Action {
   }
 
   private void list(Session session, GuestFiles files) throws IOException {
-    GuestFolders folders = new GuestFolders(files);
-    GuestFile found = folders.find(path);
-    List<GuestFile> entries =
-        found.isFolder() ? folders.list(List.of(found)).getFirst() : List.of(found);
+    GuestFile found = files.find(path);
+    List<GuestFile> entries = found.isFolder() ? files.list(path) : List.of(found);
     Table table = new Table(Column.left("NAME"), Column.right("SIZE"));
     entries.forEach(each ->
         table.row(
@@ -138,7 +152,20 @@ final class SnapshotFiles extends Action {
 
   private void copy(Session session, GuestFiles files, Path target) throws IOException {
     Path whole = target.toAbsolutePath();
-    List<String> leftOut = new GuestCopy(files).copy(path, whole);
+    Path above = whole.getParent();
+    if (above == null || Files.exists(whole, LinkOption.NOFOLLOW_LINKS)) {
+      throw new UsageException(whole + " is there already", "name a new file with --to");
+    }
+    if (!Files.isDirectory(above)) {
+      throw new UsageException("there is no folder " + above, "make it first");
+    }
+    GuestFile source = files.find(path);
+    if (!source.hasContent()) {
+      throw new UsageException(
+          "%s is a %s, and has no content to copy".formatted(path, source.kind().word()),
+          "name a file, a link or a folder");
+    }
+    List<String> leftOut = files.copy(path, whole);
     List<String> lines = new ArrayList<>();
     lines.add("copied %s of %s to %s".formatted(path, snapshot, target));
     if (Files.isSymbolicLink(whole)) {

@@ -59,8 +59,8 @@ public final class Tool {
     return program;
   }
 
-  /// Runs it to its end, in the language of C, with nothing on its input.
-  public Result run(Object... arguments) throws IOException {
+  /// Prepares a call in the language of C, with nothing on its input and both outputs as one.
+  public ProcessBuilder command(Object... arguments) {
     List<String> command = new ArrayList<>();
     command.add(program.toString());
     for (Object argument : arguments) {
@@ -69,7 +69,12 @@ public final class Tool {
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().put("LC_ALL", "C");
     builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
-    Process process = builder.start();
+    return builder;
+  }
+
+  /// Runs a [#command] to its end.
+  public Result run(Object... arguments) throws IOException {
+    Process process = command(arguments).start();
     try {
       String text = new String(process.getInputStream().readAllBytes(), output);
       return new Result(process.waitFor(), text);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.channels.FileChannel;
@@ -16,10 +15,11 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
-/// Copies a file, link or folder of a guest to the host. A link stays a link.
-record GuestCopy(GuestFiles files) {
+/// Copies a file, link or folder of an ext file system to the host. A link stays a link.
+record ExtCopy(Debugfs debugfs) {
   /// With `inline_data`, debugfs pads shorter files to so many bytes.
   private static final int IN_INODE = 60;
 
@@ -27,23 +27,14 @@ record GuestCopy(GuestFiles files) {
   ///
   /// @param target a full path
   List<String> copy(String path, Path target) throws IOException {
-    Path above = target.getParent();
-    if (above == null || Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
-      throw new UsageException(target + " is there already", "name a new file with --to");
-    }
-    if (!Files.isDirectory(above)) {
-      throw new UsageException("there is no folder " + above, "make it first");
-    }
-    GuestFile source = new GuestFolders(files).find(path);
-    if (!source.hasContent()) {
-      throw new UsageException(
-          "%s is a %s, and has no content to copy".formatted(path, source.kind().word()),
-          "name a file, a link or a folder");
-    }
+    GuestFile source = new ExtFolders(debugfs).find(path);
     String top = path.replaceFirst("/+$", "");
     Map<String, GuestFile> small = new HashMap<>(Map.of("", source));
     List<String> leftOut = source.isFolder() ? survey(source, top, small) : List.of();
-    dump(source, Files.createTempDirectory(above, ".varve-files"), target);
+    dump(
+        source,
+        Files.createTempDirectory(Objects.requireNonNull(target.getParent()), ".varve-files"),
+        target);
     for (var each : small.entrySet()) {
       unpad(below(target, each.getKey()), each.getValue());
     }
@@ -83,7 +74,7 @@ record GuestCopy(GuestFiles files) {
     Map<GuestFile, String> level = Map.of(top, "");
     while (!level.isEmpty()) {
       Map<GuestFile, String> next = new LinkedHashMap<>();
-      var listings = new GuestFolders(files).list(List.copyOf(level.keySet())).iterator();
+      var listings = new ExtFolders(debugfs).list(List.copyOf(level.keySet())).iterator();
       for (String folder : level.values()) {
         Map<String, GuestFile.Kind> names = new HashMap<>();
         for (GuestFile each : listings.next()) {
@@ -91,12 +82,12 @@ record GuestCopy(GuestFiles files) {
           // debugfs would write through a link of the same name, and never leave a ring of folders.
           boolean behindLink = names.put(each.rawName(), each.kind()) == GuestFile.Kind.LINK;
           if (behindLink || each.name().isEmpty() || (each.isFolder() && !seen.add(each.inode()))) {
-            throw GuestFolders.damaged(path + GuestFiles.readable(place) + " is there twice");
+            throw ExtFolders.damaged(path + GuestFile.readable(place) + " is there twice");
           }
           if (each.isFolder()) {
             next.put(each, place);
           } else if (!each.hasContent()) {
-            leftOut.add(path + GuestFiles.readable(place));
+            leftOut.add(path + GuestFile.readable(place));
           } else if (each.size() < IN_INODE) {
             small.put(place, each);
           }
@@ -110,8 +101,8 @@ record GuestCopy(GuestFiles files) {
   /// debugfs puts its copy into a folder, under the name by which it was asked.
   private void dump(GuestFile source, Path into, Path target) throws IOException {
     String answer =
-        files.tell("rdump " + source.handle() + " " + GuestFiles.quoted(into.toString()));
-    Path made = into.resolve(source.handle());
+        debugfs.tell("rdump " + Debugfs.handle(source) + " " + Debugfs.quoted(into.toString()));
+    Path made = into.resolve(Debugfs.handle(source));
     boolean there = Files.exists(made, LinkOption.NOFOLLOW_LINKS);
     if (there) {
       move(made, target);
@@ -119,7 +110,7 @@ record GuestCopy(GuestFiles files) {
     Files.delete(into);
     // Only root may give files away.
     String error =
-        GuestFiles.readable(answer)
+        GuestFile.readable(answer)
             .lines()
             .filter(line -> line.matches("\\w+: .*") && !line.contains("while changing ownership"))
             .findFirst()

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// Reads the folders of a guest.
-record GuestFolders(GuestFiles files) {
+/// Reads the folders of an ext file system.
+record ExtFolders(Debugfs debugfs) {
   /// `/inode/mode/user/group/name/size/`. A name may have several lines.
   private static final Pattern ENTRY =
       Pattern.compile("/(\\d{1,10})/([0-7]{6})/-?\\d+/-?\\d+/([^/]*)/(\\d{0,18})/\n");
@@ -24,33 +24,30 @@ record GuestFolders(GuestFiles files) {
     int last = path.lastIndexOf('/') + 1;
     String name = last == path.length() ? "." : path.substring(last);
     String above = path.substring(0, last).replaceAll("/+", "/") + ".";
-    String answer = files.tell("ls -p " + GuestFiles.quoted(above));
-    String words = GuestFiles.readable(answer);
+    String answer = debugfs.tell("ls -p " + Debugfs.quoted(above));
+    String words = GuestFile.readable(answer);
     if (words.startsWith(above + ": ")) {
       String why = words.substring(above.length() + 1).strip();
-      throw missing(path, why.contains("not found") ? "" : ": " + why);
+      throw GuestFiles.missing(path, why.contains("not found") ? "" : ": " + why);
     }
     return entries(answer).stream()
         .filter(each -> each.name().equals(name))
         .findFirst()
-        .orElseThrow(() -> missing(path, ""));
-  }
-
-  private static UsageException missing(String path, String why) {
-    return new UsageException(
-        path + ": there is no such file in the snapshot" + why, "list the folder above it");
+        .orElseThrow(() -> GuestFiles.missing(path, ""));
   }
 
   /// The entries of each folder, by one run of debugfs.
   List<List<GuestFile>> list(List<GuestFile> folders) throws IOException {
     String[] answers =
-        ECHO.split(files.tell(folders.stream().map(each -> "ls -p " + each.handle()).toList()), -1);
+        ECHO.split(
+            debugfs.tell(folders.stream().map(each -> "ls -p " + Debugfs.handle(each)).toList()),
+            -1);
     List<List<GuestFile>> all = new ArrayList<>();
     for (int i = 1; i < answers.length; i++) {
       all.add(entries(answers[i]).stream().filter(each -> !each.isDots()).toList());
     }
     if (all.size() != folders.size()) {
-      throw damaged(GuestFiles.readable(answers[0]));
+      throw damaged(GuestFile.readable(answers[0]));
     }
     return all;
   }
@@ -70,7 +67,7 @@ record GuestFolders(GuestFiles files) {
     }
     String rest = answer.substring(entry.regionStart());
     if (!rest.isBlank()) {
-      throw damaged(GuestFiles.readable(rest));
+      throw damaged(GuestFile.readable(rest));
     }
     return entries;
   }
