@@ -39,7 +39,7 @@ public final class Partitions {
           starts.add(Math.multiplyExact(entries.getLong(i * size + 32), (long) SECTOR));
         }
       }
-    } else if ((first.getShort(SECTOR - 2) & 0xffff) == 0xaa55) {
+    } else if (isMbr(first)) {
       for (int at = MBR_TABLE; at < SECTOR - 2; at += 16) {
         int type = first.get(at + 4) & 0xff;
         if (type != 0 && type != PROTECTIVE) {
@@ -48,6 +48,16 @@ public final class Partitions {
       }
     }
     return starts.isEmpty() ? List.of(0L) : starts;
+  }
+
+  /// The boot sector of NTFS ends like an MBR, but Windows puts text where the boot flags would be.
+  private static boolean isMbr(ByteBuffer sector) {
+    for (int at = MBR_TABLE; at < SECTOR - 2; at += 16) {
+      if ((sector.get(at) & 0x7f) != 0) {
+        return false;
+      }
+    }
+    return (sector.getShort(SECTOR - 2) & 0xffff) == 0xaa55;
   }
 
   private static ByteBuffer little(byte[] bytes) {
