@@ -26,9 +26,12 @@ import picocli.CommandLine.Parameters;
     name = "files",
     description = {
       "Lists a folder of the file system in a snapshot, or copies a file or folder out of it.",
-      "Reads ext2, ext3 and ext4, with debugfs and nbdfuse. Nothing is written to the snapshot,"
-          + " and",
-      "no server is needed. What the guest had in its journal only is missing.",
+      "Reads ext2, ext3 and ext4 with debugfs, and NTFS with ntfs-3g; both need nbdfuse.",
+      "Nothing is written to the snapshot, and no server is needed. What the guest had in its",
+      "journal only is missing.",
+      "",
+      "For NTFS, be root and write PATH as a listing spells it, without a drive: /Users/Ann.",
+      "A junction counts as a link. A copy has no owners, access lists or alternate streams.",
       "",
       "A listing marks folders with /, links with @, fifos with |, sockets with = and devices with"
           + " #.",
@@ -45,9 +48,6 @@ import picocli.CommandLine.Parameters;
       "  varve snapshot files shop@lunch /etc/hosts --to hosts.old",
     })
 final class SnapshotFiles extends Action {
-  private static final int SUPER = 1024;
-  private static final int MAGIC = 56;
-
   @Parameters(index = "0", paramLabel = "DISK@NAME")
   String snapshot = "";
 
@@ -60,7 +60,7 @@ final class SnapshotFiles extends Action {
   @Option(
       names = "--partition",
       paramLabel = "N",
-      description = "that of the partition table, where several have such a file system")
+      description = "that of the partition table, unless just one has ext, or just one is readable")
   @Nullable Integer partition;
 
   @Override
@@ -69,13 +69,19 @@ final class SnapshotFiles extends Action {
     if (!path.startsWith("/")) {
       throw new UsageException("'%s' is no full path".formatted(path), "write it from the root: /");
     }
-    long start = fileSystem(session.varve(), address);
+    GuestVolume volume = volume(session.varve(), address);
     String programs = session.terminal().variable("PATH");
-    try (SnapshotWindow window = SnapshotWindow.open(session.varve(), address, start);
-        FuseMount disk = new FuseMount(programs)) {
+    try (SnapshotWindow window = SnapshotWindow.open(session.varve(), address, volume.start());
+        FuseMount disk = new FuseMount(programs);
+        FuseMount tree = new FuseMount(programs)) {
       disk.start(require("nbdfuse", "libnbd-bin", programs), "-r", disk.point(), window.uri());
       Path file = disk.point().resolve("nbd");
-      read(session, new ExtFiles(new Debugfs(require("debugfs", "e2fsprogs", programs), file)));
+      GuestFiles files =
+          switch (volume.type()) {
+            case EXT -> new ExtFiles(new Debugfs(require("debugfs", "e2fsprogs", programs), file));
+            case NTFS -> NtfsFiles.mount(require("ntfs-3g", "ntfs-3g", programs), file, tree);
+          };
+      read(session, files);
     }
   }
 
@@ -95,34 +101,14 @@ final class SnapshotFiles extends Action {
     }
   }
 
-  private long fileSystem(Varve varve, DiskAddress address) throws IOException {
+  private GuestVolume volume(Varve varve, DiskAddress address) throws IOException {
     Partitions.Reader disk =
         (offset, length) -> {
           ByteArrayOutputStream bytes = new ByteArrayOutputStream();
           varve.data().read(address, offset, length, bytes);
           return bytes.toByteArray();
         };
-    List<Long> starts = Partitions.starts(disk);
-    List<Integer> known = new ArrayList<>();
-    for (int i = 0; i < starts.size(); i++) {
-      byte[] magic = disk.read(starts.get(i) + SUPER + MAGIC, 2);
-      if ((magic[0] & 0xff) == 0x53 && (magic[1] & 0xff) == 0xef) {
-        known.add(i + 1);
-      }
-    }
-    if (partition != null && known.contains(partition)) {
-      return starts.get(partition - 1);
-    }
-    if (partition == null && known.size() == 1) {
-      return starts.get(known.getFirst() - 1);
-    }
-    throw known.isEmpty()
-        ? new UsageException(
-            "no partition of %s has an ext file system".formatted(address),
-            "attach it, and give the address to a program that knows what is there: varve attach "
-                + address)
-        : new UsageException(
-            "partitions with an ext file system are " + known, "name one: --partition N");
+    return GuestVolume.choose(disk, address.toString(), partition);
   }
 
   private void list(Session session, GuestFiles files) throws IOException {

@@ -59,7 +59,7 @@ public final class Cli {
     Map<String, String> environment = new HashMap<>(variables);
     environment.put("VARVE_HOME", home.toString());
     environment.put("LANG", "C.UTF-8");
-    environment.put("PATH", System.getenv().getOrDefault("PATH", "/usr/bin"));
+    environment.putIfAbsent("PATH", System.getenv().getOrDefault("PATH", "/usr/bin"));
     int code =
         Main.run(
             new Terminal(new ByteArrayInputStream(in), out, err, tty, environment, clock),
