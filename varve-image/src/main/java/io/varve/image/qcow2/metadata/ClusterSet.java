@@ -11,6 +11,9 @@ public final class ClusterSet {
   /// The first cluster of each stretch, and its end. Between two of them something is missing.
   private final TreeMap<Long, Long> stretches = new TreeMap<>();
 
+  /// No stretch ends behind this cluster, and most new clusters lie there.
+  private long bound;
+
   public void add(long cluster) {
     add(cluster, 1);
   }
@@ -27,6 +30,7 @@ public final class ClusterSet {
     }
     if (from < to) {
       stretches.put(from, to);
+      bound = Math.max(bound, to);
     }
   }
 
@@ -69,6 +73,9 @@ public final class ClusterSet {
 
   /// The first of `count` clusters from `first` on that is in the set, or -1.
   public long first(long first, long count) {
+    if (first >= bound) {
+      return -1;
+    }
     Map.Entry<Long, Long> last = stretches.lowerEntry(first + count);
     if (count == 0 || last == null || last.getValue() <= first) {
       return -1;
