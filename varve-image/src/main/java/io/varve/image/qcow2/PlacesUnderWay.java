@@ -13,6 +13,7 @@ final class PlacesUnderWay {
 
   private final int clusterSize;
   private final List<Place> places = new ArrayList<>();
+  private int waiting;
 
   PlacesUnderWay(int clusterSize) {
     this.clusterSize = clusterSize;
@@ -23,10 +24,13 @@ final class PlacesUnderWay {
     Place place = new Place(at / clusterSize, (at + length - 1) / clusterSize);
     boolean interrupted = false;
     while (isTaken(place)) {
+      waiting++;
       try {
         wait();
       } catch (InterruptedException _) {
         interrupted = true;
+      } finally {
+        waiting--;
       }
     }
     if (interrupted) {
@@ -47,6 +51,8 @@ final class PlacesUnderWay {
 
   synchronized void leave(Object place) {
     places.remove(place);
-    notifyAll();
+    if (waiting > 0) {
+      notifyAll();
+    }
   }
 }
