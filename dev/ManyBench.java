@@ -447,6 +447,7 @@ final class ManyBench {
               return System.nanoTime();
             }));
       }
+      // Not timed: the callers reach the latch meanwhile.
       Thread.sleep(5);
       long begin = System.nanoTime();
       start.countDown();
