@@ -4,6 +4,7 @@ package io.varve.nbd;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
+import io.varve.image.UnsupportedImageException;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
@@ -11,11 +12,13 @@ import io.varve.image.qcow2.DirtyBitmaps;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.bitmap.BitmapState;
+import io.varve.nbd.protocol.ErrorNumber;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /// An image with its bases as an export. The chain may get overlays and lose layers meanwhile.
 ///
@@ -30,35 +33,53 @@ public final class ChainExport implements Export {
   private final String description;
   private final Predicate<String> offered;
 
+  /// Null if the disk keeps its size.
+  private final @Nullable SizeLimits limits;
+
   private ChainExport(
-      Chain disk, boolean readOnly, boolean owned, String description, Predicate<String> offered) {
+      Chain disk,
+      boolean readOnly,
+      boolean owned,
+      String description,
+      Predicate<String> offered,
+      @Nullable SizeLimits limits) {
     this.disk = disk;
     this.description = description;
     this.offered = offered;
     this.readOnly = readOnly || !disk.writable();
     this.owned = owned;
+    this.limits = limits;
   }
 
   /// The chain as it is; closing the export closes it.
   public static ChainExport of(Chain disk) {
-    return new ChainExport(disk, false, true, "", _ -> true);
+    return new ChainExport(disk, false, true, "", _ -> true, null);
   }
 
   /// A chain that others use too, and that stays open.
   ///
   /// @param readOnly clients may not write, whatever the chain allows
   public static ChainExport shared(Chain disk, boolean readOnly) {
-    return new ChainExport(disk, readOnly, false, "", _ -> true);
+    return new ChainExport(disk, readOnly, false, "", _ -> true, null);
   }
 
   /// The same with a line about it for people.
   public ChainExport describedAs(String line) {
-    return new ChainExport(disk, readOnly, owned, line, offered);
+    return new ChainExport(disk, readOnly, owned, line, offered, limits);
   }
 
   /// The same with fewer contexts of block status.
   public ChainExport offering(Predicate<String> contexts) {
-    return new ChainExport(disk, readOnly, owned, description, contexts);
+    return new ChainExport(disk, readOnly, owned, description, contexts, limits);
+  }
+
+  /// The same, and clients that may write may also change the size, in steps of 512 bytes.
+  ///
+  /// @param most bytes that the disk may grow to
+  /// @param mayShrink clients may drop the end of the disk, also beneath other clients
+  public ChainExport resizableUpTo(long most, boolean mayShrink) {
+    return new ChainExport(
+        disk, readOnly, owned, description, offered, new SizeLimits(most, mayShrink));
   }
 
   @Override
@@ -108,6 +129,30 @@ public final class ChainExport implements Export {
   @Override
   public void trim(long offset, long length) throws IOException {
     disk.discard(GuestOffset.of(offset), length);
+  }
+
+  @Override
+  public boolean resizable() {
+    return limits != null;
+  }
+
+  @Override
+  public void resize(long size) throws IOException {
+    if (limits == null || readOnly) {
+      throw new NbdErrorException(ErrorNumber.EPERM, "the disk keeps its size");
+    }
+    if (size == disk.size()) {
+      return;
+    }
+    limits.require(disk.size(), size);
+    try {
+      disk.resize(size);
+    } catch (UnsupportedImageException e) {
+      NbdErrorException refusal =
+          new NbdErrorException(ErrorNumber.EINVAL, "the image cannot have that size");
+      refusal.initCause(e);
+      throw refusal;
+    }
   }
 
   /// Reads the range into the page cache of the host.

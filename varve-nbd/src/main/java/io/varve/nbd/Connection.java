@@ -147,7 +147,8 @@ final class Connection implements Runnable {
       throws IOException {
     Gates.Gate gate = server.gates().take(agreed.name());
     try {
-      Transmission serving = new Transmission(agreed, in, wire, gate, server.workers(), options);
+      Session guarded = agreed.with(ResizeGuard.around(agreed.export(), gate.size()));
+      Transmission serving = new Transmission(guarded, in, wire, gate, server.workers(), options);
       transmission = serving;
       serving.run();
     } finally {

@@ -52,6 +52,26 @@ public interface Export extends Closeable {
   /// Says that the client no longer needs the range. What it reads there after is undefined.
   void trim(long offset, long length) throws IOException;
 
+  /// True if clients may change the size of the disk. Stays as it is.
+  ///
+  /// Return true from every export of such a disk, also from a read-only one. The server offers no
+  /// resize there, but keeps its requests apart from the resize of another connection.
+  default boolean resizable() {
+    return false;
+  }
+
+  /// Gives the disk a new size. Growth reads as zero; shrinking drops what lay behind the new end.
+  ///
+  /// The server calls it only if the export is [#resizable()] and not read-only. Meanwhile no other
+  /// request reaches a resizable export of the same [Exports.Opened#name()]. Only calls that
+  /// describe the disk, such as [#size()], may come.
+  ///
+  /// @param size bytes, a multiple of the least block size. A client has chosen it: set a limit.
+  /// @throws NbdErrorException to refuse that size; the client gets the number and the message
+  default void resize(long size) throws IOException {
+    throw new UnsupportedOperationException("resize");
+  }
+
   /// Reads the range ahead, where that helps.
   default void cache(long offset, long length) throws IOException {}
 

@@ -22,6 +22,11 @@ public record ExportDetails(
     boolean structured,
     boolean extended,
     List<String> contexts) {
+  ExportDetails withSize(long bytes) {
+    return new ExportDetails(
+        name, description, bytes, flags, blocks, longestRequest, structured, extended, contexts);
+  }
+
   /// With the line from the server's list, where it told none with the disk itself.
   ExportDetails describedAs(String listed) {
     return new ExportDetails(

@@ -21,6 +21,9 @@ final class ExportFlags {
     if (export.multiConnection()) {
       flags |= ExportFlag.MULTI_CONNECTION;
     }
+    if (export.resizable() && !export.readOnly()) {
+      flags |= ExportFlag.RESIZE;
+    }
     return payload ? flags | ExportFlag.STATUS_PAYLOAD : flags;
   }
 }

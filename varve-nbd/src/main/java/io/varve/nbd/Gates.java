@@ -2,6 +2,8 @@
 package io.varve.nbd;
 
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.concurrent.locks.StampedLock;
 
 /// Lets the requests of each disk pass, or holds them all.
@@ -9,7 +11,13 @@ final class Gates {
   /// The gate of one disk: requests share it, and a caller that holds them has it alone.
   static final class Gate {
     private final StampedLock lock = new StampedLock();
+    private final ReadWriteLock size = new ReentrantReadWriteLock();
     private int users;
+
+    /// For [ResizeGuard]. A request takes it after [#enter], never before.
+    ReadWriteLock size() {
+      return size;
+    }
 
     long enter() {
       return lock.readLock();

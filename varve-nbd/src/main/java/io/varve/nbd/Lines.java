@@ -30,6 +30,15 @@ final class Lines implements Closeable {
     ClientLine make() throws IOException;
   }
 
+  /// A new connection led to a disk that differs from that of the first.
+  static final class OtherDiskException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    OtherDiskException(String message) {
+      super(message);
+    }
+  }
+
   interface Use {
     /// May be called again, over another connection.
     void on(ClientLine line) throws IOException;
@@ -41,7 +50,6 @@ final class Lines implements Closeable {
   }
 
   private final Maker maker;
-  private final int most;
   private final long patience;
   private final Unflushed unflushed = new Unflushed();
   private final ReentrantLock lock = new ReentrantLock();
@@ -49,6 +57,8 @@ final class Lines implements Closeable {
   private final Condition ending = lock.newCondition();
   private final Deque<ClientLine> idle = new ArrayDeque<>();
   private final Set<ClientLine> all = new HashSet<>();
+
+  private int most;
 
   /// Connections that are being made.
   private int coming;
@@ -138,12 +148,30 @@ final class Lines implements Closeable {
       try {
         return another();
       } catch (IOException e) {
+        if (e instanceof OtherDiskException && makeNoMore()) {
+          continue;
+        }
         start = start == 0 ? now() : start;
         if (late(start)) {
           throw e;
         }
         pause();
       }
+    }
+  }
+
+  /// Goes on with the connections that are there; false if there is none. They still lead to the
+  /// right disk, which another client may have resized.
+  private boolean makeNoMore() {
+    lock.lock();
+    try {
+      if (all.isEmpty()) {
+        return false;
+      }
+      most = all.size();
+      return true;
+    } finally {
+      lock.unlock();
     }
   }
 

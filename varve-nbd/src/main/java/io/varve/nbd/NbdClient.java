@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /// A disk of another server, as a storage: images can lie in it.
@@ -24,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 /// }
 /// ```
 ///
-/// It cannot grow or shrink. Callers that come at the same time get connections of their own, if
-/// the server says that it can have several.
+/// As a storage it has a fixed size: only [#resize] changes that. Callers that come at the same
+/// time get connections of their own, if the server allows several.
 ///
 /// When a connection is lost, every later call fails: what was written and not flushed may be gone.
 /// Where nothing was, the client may connect again ([ClientOptions#withPatience]).
@@ -38,12 +39,16 @@ public final class NbdClient implements Storage {
   private static final long LONGEST = 1L << 40;
 
   private final String name;
-  private final ExportDetails details;
   private final List<ContextNumber> contexts;
   private final boolean writable;
   private final Lines lines;
   private final WholeBlocks blocks;
   private final ByteBuffer zeros = ByteBuffer.allocateDirect(ZERO_PIECE).asReadOnlyBuffer();
+
+  /// Keeps the size in [#details] that of the resize which the server did last.
+  private final ReentrantLock resizing = new ReentrantLock();
+
+  private volatile ExportDetails details;
 
   private NbdClient(
       NbdAddress address,
@@ -109,10 +114,11 @@ public final class NbdClient implements Storage {
     try {
       List<ContextNumber> same = haggle.contexts(address.export(), first.contexts(), true);
       ExportDetails details = haggle.choose(address.export(), true, first.contexts());
-      if (details.size() != first.size()
+      boolean anySize = (first.flags() & ExportFlag.RESIZE) != 0;
+      if ((!anySize && details.size() != first.size())
           || details.flags() != first.flags()
           || !same.equals(contexts)) {
-        throw new IOException(address + ": the server has another disk by now");
+        throw new Lines.OtherDiskException(address + ": the server has another disk by now");
       }
       return new ClientLine(address.toString(), haggle.wire(), details);
     } catch (IOException | RuntimeException e) {
@@ -142,7 +148,7 @@ public final class NbdClient implements Storage {
     }
   }
 
-  /// What the server has told of the disk.
+  /// What the server has told of the disk, with the size of the last [#resize].
   public ExportDetails details() {
     return details;
   }
@@ -156,6 +162,40 @@ public final class NbdClient implements Storage {
   public long size() throws IOException {
     lines.requireOpen();
     return details.size();
+  }
+
+  /// True if the server offers [#resize], and the disk was opened for writing.
+  public boolean resizable() {
+    return writable && can(ExportFlag.RESIZE);
+  }
+
+  /// Gives the disk a new size, which is durable after the next [#flush]. Shrinking drops what lay
+  /// behind the new end. Calls for that part which are under way may fail.
+  ///
+  /// The server does not tell other clients. They keep the size that they learned when they
+  /// connected.
+  ///
+  /// @param size bytes
+  /// @throws ReadOnlyStorageException if the disk was opened read-only
+  /// @throws NoSpaceException if the server does not let it grow so far
+  /// @throws NbdErrorException if the server offers no resize, or refuses that size
+  public void resize(long size) throws IOException {
+    requireWritable();
+    if (size < 0) {
+      throw new IllegalArgumentException("%s: size %d is below zero".formatted(name, size));
+    }
+    if (!can(ExportFlag.RESIZE)) {
+      throw new NbdErrorException(
+          ErrorNumber.ENOTSUP,
+          name + ": the server offers no resize; change the size where the disk lies");
+    }
+    resizing.lock();
+    try {
+      request(() -> lines.change(line -> line.call(Command.RESIZE, 0, size, 0)));
+      details = details.withSize(size);
+    } finally {
+      resizing.unlock();
+    }
   }
 
   private interface Request {
@@ -182,8 +222,9 @@ public final class NbdClient implements Storage {
     }
     long at = position;
     int end = dst.limit();
-    while (dst.hasRemaining() && at < details.size()) {
-      long left = Math.min(dst.remaining(), details.size() - at);
+    long size = details.size();
+    while (dst.hasRemaining() && at < size) {
+      long left = Math.min(dst.remaining(), size - at);
       int part = (int) Math.min(left, details.longestRequest());
       long from = at;
       int start = dst.position();
@@ -234,7 +275,9 @@ public final class NbdClient implements Storage {
     requireWritable();
     if (!Ranges.inside(position, length, details.size())) {
       throw new NoSpaceException(
-          "%s: it has %d bytes, and cannot grow".formatted(name, details.size()));
+          "%s: it has %d bytes, and %s"
+              .formatted(
+                  name, details.size(), resizable() ? "grows only by a resize" : "cannot grow"));
     }
   }
 
@@ -392,21 +435,22 @@ public final class NbdClient implements Storage {
   @Override
   public @Nullable DataRange nextData(long position) throws IOException {
     lines.requireOpen();
-    if (position >= details.size()) {
+    long size = details.size();
+    if (position >= size) {
       return null;
     }
     if (!details.contexts().contains(Export.ALLOCATION)) {
-      return new DataRange(position, details.size() - position);
+      return new DataRange(position, size - position);
     }
     DataSearch search = new DataSearch(position);
-    while (search.length == 0 && search.at < details.size()) {
+    while (search.length == 0 && search.at < size) {
       long before = search.at;
-      status(Export.ALLOCATION, before, details.size() - before, search);
+      status(Export.ALLOCATION, before, size - before, search);
       if (search.at == before && search.length == 0) {
         throw new IOException(name + ": the server does not tell what the disk is made of");
       }
     }
-    long length = Math.min(search.length, details.size() - search.at);
+    long length = Math.min(search.length, size - search.at);
     return length <= 0 ? null : new DataRange(search.at, length);
   }
 

@@ -10,4 +10,8 @@ import java.util.List;
 /// @param extended headers have room for 64-bit lengths
 /// @param contexts those of block status; a context's number is its place
 record Session(
-    String name, Export export, boolean structured, boolean extended, List<String> contexts) {}
+    String name, Export export, boolean structured, boolean extended, List<String> contexts) {
+  Session with(Export other) {
+    return new Session(name, other, structured, extended, contexts);
+  }
+}

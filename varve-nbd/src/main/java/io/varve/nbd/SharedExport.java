@@ -44,6 +44,16 @@ record SharedExport(Export disk) implements Export {
   }
 
   @Override
+  public boolean resizable() {
+    return disk.resizable();
+  }
+
+  @Override
+  public void resize(long size) throws IOException {
+    disk.resize(size);
+  }
+
+  @Override
   public void cache(long offset, long length) throws IOException {
     disk.cache(offset, length);
   }

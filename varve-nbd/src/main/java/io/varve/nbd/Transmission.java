@@ -31,6 +31,7 @@ final class Transmission {
   private final Gates.Gate gate;
   private final Aside aside;
   private final StatusReplies status;
+  private final ResizeReplies resizes;
   private final ServerOptions options;
   private final int blockMask;
   private final RequestHeader header = new RequestHeader();
@@ -55,6 +56,7 @@ final class Transmission {
     this.blockMask = export.blockSizes().minimum() - 1;
     this.aside = new Aside(export, replies, workers, options.notices());
     this.status = new StatusReplies(session, replies);
+    this.resizes = new ResizeReplies(export, replies, gate, aside::numberOf);
   }
 
   /// Requests that have been answered.
@@ -99,6 +101,11 @@ final class Transmission {
     }
     if (header.command() == Command.BLOCK_STATUS) {
       status.serve(header, in, this::answer);
+      return;
+    }
+    if (header.command() == Command.RESIZE) {
+      in.skip(payload, this::answer);
+      resizes.serve(header);
       return;
     }
     int refused = refusal();

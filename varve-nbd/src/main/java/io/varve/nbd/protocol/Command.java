@@ -13,6 +13,7 @@ package io.varve.nbd.protocol;
 /// | [#CACHE] | | |
 /// | [#WRITE_ZEROES] | [#FUA], [#NO_HOLE], [#FAST_ZERO] | |
 /// | [#BLOCK_STATUS] | [#ONE_EXTENT], [#PAYLOAD] | with `PAYLOAD`: length of the range (8), numbers of contexts (4 each) |
+/// | [#RESIZE] | [#FUA] | |
 public final class Command {
   public static final int READ = 0;
   public static final int WRITE = 1;
@@ -22,6 +23,9 @@ public final class Command {
   public static final int CACHE = 5;
   public static final int WRITE_ZEROES = 6;
   public static final int BLOCK_STATUS = 7;
+
+  /// Of an experimental extension. The offset is the new size of the disk, and the length is zero.
+  public static final int RESIZE = 8;
 
   /// Flag: the change is durable before its reply.
   public static final int FUA = 1;
@@ -54,6 +58,7 @@ public final class Command {
       case CACHE -> "cache";
       case WRITE_ZEROES -> "write zeroes";
       case BLOCK_STATUS -> "block status";
+      case RESIZE -> "resize";
       default -> "request " + command;
     };
   }

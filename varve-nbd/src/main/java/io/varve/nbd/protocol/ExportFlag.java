@@ -14,7 +14,7 @@ package io.varve.nbd.protocol;
 /// | 6 | [#WRITE_ZEROES] | send `CMD_WRITE_ZEROES` |
 /// | 7 | [#DONT_FRAGMENT] | ask for the data of a read in one piece |
 /// | 8 | [#MULTI_CONNECTION] | flush on one connection what it wrote on others |
-/// | 9 | `RESIZE` | belongs to an extension that no peer has |
+/// | 9 | [#RESIZE] | send `CMD_RESIZE` |
 /// | 10 | [#CACHE] | send `CMD_CACHE` |
 /// | 11 | [#FAST_ZERO] | ask for zeros only if they cost less than a write |
 /// | 12 | [#STATUS_PAYLOAD] | name the contexts that it wants in `CMD_BLOCK_STATUS` |
@@ -27,6 +27,7 @@ public final class ExportFlag {
   public static final int WRITE_ZEROES = 1 << 6;
   public static final int DONT_FRAGMENT = 1 << 7;
   public static final int MULTI_CONNECTION = 1 << 8;
+  public static final int RESIZE = 1 << 9;
   public static final int CACHE = 1 << 10;
   public static final int FAST_ZERO = 1 << 11;
   public static final int STATUS_PAYLOAD = 1 << 12;
