@@ -10,12 +10,16 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.server.DiskServer;
 import io.varve.server.RunningVerbs;
 import io.varve.server.ServeOptions;
+import io.varve.server.client.JsonText;
+import io.varve.server.client.ServeLink;
+import io.varve.server.client.ServerCall;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +29,7 @@ final class AttachBed implements AutoCloseable {
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
   private final RunningVerbs verbs = new RunningVerbs();
   private final ServeOptions options;
+  private final ServerCall api;
   private DiskServer server;
   private final Terminal terminal =
       new Terminal(InputStream.nullInputStream(), out, out, Terminal.Tty.NONE, Map.of());
@@ -35,6 +40,7 @@ final class AttachBed implements AutoCloseable {
     Path home = Files.createDirectories(folder.resolve("home"));
     varve = EngineStart.open(home, terminal, verbs);
     options = new ServeOptions(sockets, home, group, line -> System.err.println(line));
+    api = new ServerCall(sockets.resolve(ServeLink.SOCKET), Duration.ofMinutes(2));
     startServer();
     varve.pools().create(PoolSpec.virtual("p", folder.resolve("pool")));
     varve.disks().create("p", "shop", DiskSpec.of(8 << 20));
@@ -59,6 +65,13 @@ final class AttachBed implements AutoCloseable {
     out.reset();
     assertThat(CommandTree.run(new Root(terminal, varve), words)).isNotZero();
     return out.toString(StandardCharsets.UTF_8);
+  }
+
+  /// Sends a request to the API, and returns its JSON.
+  Map<String, Object> post(String path, Map<String, ?> body, int status) throws IOException {
+    ServerCall.Answer answer = api.send("POST", "/api/v1" + path, JsonText.of(body));
+    assertThat(answer.status()).as(answer.body()).isEqualTo(status);
+    return JsonText.object(answer.body());
   }
 
   @Override

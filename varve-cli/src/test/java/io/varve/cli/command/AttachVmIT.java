@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.server.client.JsonText;
 import io.varve.server.client.RunningServer;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -24,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("interop")
 class AttachVmIT {
   private static final String GROUP = "nogroup";
+  private static final String SHOP = "/pools/p/disks/shop";
 
   private static LibvirtDaemon daemon;
 
@@ -107,6 +110,14 @@ class AttachVmIT {
       assertThat(bed.run("detach", "shop", "--force", "--vm", "web"))
           .contains("VM web opens its file as vda");
       assertThat(bed.virsh("dumpxml", "web")).contains(file.toString()).doesNotContain("nbd.sock");
+
+      Map<String, Object> attached = bed.served.post(SHOP + "/attach", Map.of("vm", "web"), 200);
+      assertThat(bed.virsh("dumpxml", "web")).contains("nbd.sock");
+      assertThat(attached)
+          .isEqualTo(JsonText.object(bed.run("attach", "shop", "--vm", "web", "--json")));
+      assertThat(bed.served.post(SHOP + "/detach", Map.of("vm", "web"), 200))
+          .containsEntry("device", "vda");
+      assertThat(bed.virsh("dumpxml", "web")).doesNotContain("nbd.sock");
     }
   }
 
@@ -141,12 +152,14 @@ class AttachVmIT {
       bed.run("disk", "resize", "shop", "16M");
 
       // Its own libvirt tells which disks of the server it has.
-      bed.run("attach", "shop", "--vm", "web", "--live");
+      Map<String, ?> live = Map.of("vm", "web", "live", true);
+      assertThat(bed.served.post(SHOP + "/attach", live, 200)).containsEntry("live", true);
       awaitDisk("vdb");
       assertThat(bed.run("vm", "snapshot", "web@s")).contains("web@s: 1 disk");
 
       // Its disks are asked of the server now, and its guest is reached all the same.
-      assertThat(bed.run("detach", "shop", "--vm", "web", "--live")).contains("its guest let go");
+      assertThat(bed.served.post(SHOP + "/detach", live, 200)).containsEntry("live", true);
+      assertThat(bed.virsh("dumpxml", "web")).doesNotContain("nbd.sock");
     }
   }
 

@@ -37,8 +37,6 @@ class ContractTest {
   private static final Map<String, String> NO_OPERATION =
       Map.ofEntries(
           Map.entry("serve", "the server itself"),
-          Map.entry("attach", "attachDisk, which the server answers"),
-          Map.entry("detach", "detachDisk, which the server answers"),
           Map.entry("disk path", "showDisk tells the file"),
           Map.entry("disk read", NBD),
           Map.entry("disk write", NBD),

@@ -230,6 +230,17 @@ class InsideCommandsTest {
   }
 
   @Test
+  void attachAndDetachRefuseAsTheCommandsDo() throws IOException {
+    for (String path : List.of("/pools/p/disks/a/attach", "/pools/p/disks/a/detach")) {
+      assertThat(post(path, Map.of("live", true), 400))
+          .containsEntry("code", "usage")
+          .containsEntry("detail", "--live needs a VM");
+    }
+    assertThat(post("/pools/p/disks/none/attach", Map.of(), 404))
+        .containsEntry("code", "disk-not-found");
+  }
+
+  @Test
   void aTextIsNeverAnOption() throws IOException {
     int number = 0;
     for (String text : List.of("--help", "-h", "--home=/x", "true", "false", "--", "@x", "")) {
