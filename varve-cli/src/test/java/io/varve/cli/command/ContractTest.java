@@ -46,8 +46,6 @@ class ContractTest {
           Map.entry("copy send", "sendDisks, by its other name"),
           Map.entry("copy receive", STREAM),
           Map.entry("snapshot files", "clients mount what the server exports"),
-          Map.entry("snapshot find", "listSnapshots tells the same of each disk"),
-          Map.entry("job wait", "showJob tells when it has ended"),
           Map.entry("bench", PEOPLE),
           Map.entry("demo", PEOPLE),
           Map.entry("version", PEOPLE),
@@ -167,6 +165,13 @@ class ContractTest {
         break;
       }
     }
+    // An option among the words is one that a request must give. Its value follows it.
+    for (String option : options(operation)) {
+      int at = words.indexOf(option);
+      if (at >= 0) {
+        words.subList(at, at + 2).clear();
+      }
+    }
     int most =
         command.getCommandSpec().positionalParameters().stream()
             .mapToInt(each -> each.arity().max())
@@ -185,13 +190,19 @@ class ContractTest {
     }
   }
 
-  /// All values of `x-option` within.
+  /// All values of `x-option` within, and the options among the words of `x-command`.
   private static List<String> options(Object within) {
     List<String> options = new ArrayList<>();
     if (within instanceof Map<?, ?> fields) {
       fields.forEach((name, value) -> {
         if (name.equals("x-option")) {
           options.add(value.toString());
+        }
+        if (name.equals("x-command") && value instanceof List<?> words) {
+          words.stream()
+              .map(String::valueOf)
+              .filter(word -> word.startsWith("--"))
+              .forEach(options::add);
         }
         options.addAll(options(value));
       });

@@ -241,6 +241,31 @@ class InsideCommandsTest {
   }
 
   @Test
+  void snapshotsAreFoundByPoolAndAge() throws IOException {
+    post("/pools", Map.of("name", "a", "folder", folder.resolve("other").toString()), 201);
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s"), 201);
+    assertThat(found("/snapshots?by=space&byHand=true")).hasSize(1);
+    assertThat(found("/snapshots?olderThan=1d")).isEmpty();
+    assertThat(found("/pools/p/snapshots")).hasSize(1);
+    // The disk has the name of this pool.
+    assertThat(found("/pools/a/snapshots")).isEmpty();
+  }
+
+  private List<?> found(String path) throws IOException {
+    return JsonText.objects(JsonText.object(get(path).body()), "snapshots");
+  }
+
+  @Test
+  void aWaitNeedsATimeoutAndEndsWithItsJob() throws IOException {
+    post("/pools/p/disks/a/clones", Map.of("name", "b"), 201);
+    post("/pools/p/disks/b/flatten", Map.of("background", true), 200);
+    String wait = "/jobs/" + varve.jobs().list(null, true).getFirst().id() + "/wait";
+    assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "'timeout' is missing");
+    assertThat(JsonText.objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
+        .containsEntry("state", "done");
+  }
+
+  @Test
   void aTextIsNeverAnOption() throws IOException {
     int number = 0;
     for (String text : List.of("--help", "-h", "--home=/x", "true", "false", "--", "@x", "")) {
