@@ -3,7 +3,7 @@
 /// The system calls of Linux, and the C libraries of others: the one module with restricted
 /// methods.
 @org.jspecify.annotations.NullMarked
-// The drivers of VMs are built after it.
+// The drivers of VMs and the server are built after it.
 @SuppressWarnings("module")
 module io.varve.ffi {
   requires static transitive org.jspecify;
@@ -11,4 +11,6 @@ module io.varve.ffi {
   exports io.varve.ffi;
   exports io.varve.ffi.libvirt to
       io.varve.vm;
+  exports io.varve.ffi.socket to
+      io.varve.server;
 }

@@ -25,8 +25,6 @@ final class Kernel {
   private static final int FSTATFS;
   private static final int FSYNC;
   private static final int FTRUNCATE;
-  private static final int GETSOCKNAME;
-  private static final int GETSOCKOPT;
   private static final int IOCTL;
   private static final int LSEEK;
   private static final int MADVISE;
@@ -49,8 +47,6 @@ final class Kernel {
     FSTATFS = SystemCall.FSTATFS.number(platform);
     FSYNC = SystemCall.FSYNC.number(platform);
     FTRUNCATE = SystemCall.FTRUNCATE.number(platform);
-    GETSOCKNAME = SystemCall.GETSOCKNAME.number(platform);
-    GETSOCKOPT = SystemCall.GETSOCKOPT.number(platform);
     IOCTL = SystemCall.IOCTL.number(platform);
     LSEEK = SystemCall.LSEEK.number(platform);
     MADVISE = SystemCall.MADVISE.number(platform);
@@ -130,16 +126,6 @@ final class Kernel {
   // int fstatfs(int fd, struct statfs *buf);
   static long fstatfs(int fd, long into) {
     return GATE.call(FSTATFS, fd, into, 0, 0, 0, 0);
-  }
-
-  // int getsockname(int fd, struct sockaddr *addr, socklen_t *length);
-  static long getsockname(int fd, long into, long length) {
-    return GATE.call(GETSOCKNAME, fd, into, length, 0, 0, 0);
-  }
-
-  // int getsockopt(int fd, int level, int name, void *value, socklen_t *length);
-  static long getsockopt(int fd, int level, int name, long into, long length) {
-    return GATE.call(GETSOCKOPT, fd, level, name, into, length, 0);
   }
 
   // int ioctl(int fd, unsigned long request, ... /* an address or a number */);

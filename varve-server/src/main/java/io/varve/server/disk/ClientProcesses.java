@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import io.varve.ffi.AcceptedSocket;
+import io.varve.ffi.socket.AcceptedSocket;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.OpenConnection;
 import java.io.IOException;
