@@ -9,6 +9,7 @@ import io.varve.nbd.ChainExport;
 import io.varve.nbd.Exports;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
+import io.varve.nbd.part.PartOfDisk;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -37,7 +38,8 @@ public final class SnapshotWindow implements Closeable {
           held,
           NbdServer.start(
               ServerOptions.unix(folder.resolve("nbd")),
-              Exports.one("", new TailExport(ChainExport.shared(held.chain(), true), start))),
+              Exports.one(
+                  "", new PartOfDisk(ChainExport.shared(held.chain(), true), start, false))),
           folder);
     } catch (IOException | RuntimeException e) {
       held.close();

@@ -15,6 +15,7 @@ import io.varve.img.open.OpenedImage;
 import io.varve.img.shell.Scratch;
 import io.varve.nbd.ChainExport;
 import io.varve.nbd.Export;
+import io.varve.nbd.part.PartOfDisk;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;

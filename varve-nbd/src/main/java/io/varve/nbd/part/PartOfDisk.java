@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.img.serve;
+package io.varve.nbd.part;
 
 import io.varve.nbd.BlockSizes;
 import io.varve.nbd.Export;
@@ -7,10 +7,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/// A disk from an offset on, as `--offset` has it.
+/// A disk from an offset on, for clients that take no offset themselves. It offers no resize.
 ///
 /// @param writeThrough what is changed is durable before the client hears of it
-record PartOfDisk(Export disk, long start, boolean writeThrough) implements Export {
+public record PartOfDisk(Export disk, long start, boolean writeThrough) implements Export {
   @Override
   public long size() throws IOException {
     return disk.size() - start;
