@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.engine.Varve;
@@ -11,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import picocli.CommandLine;
 
@@ -20,9 +21,12 @@ final class InsideCommands implements Commands {
   /// The second word may be the name of a disk, and there is no end to those.
   private static final int MOST_SPARES = 64;
 
-  /// By the first two words. A parser takes milliseconds to make, so the next one is made beside a
-  /// verb.
-  private final Map<List<String>, CompletableFuture<Ready>> spares = new ConcurrentHashMap<>();
+  /// Bytes of an answer. The buffer of a longer one goes with its parser.
+  private static final int MOST_KEPT = 64 << 10;
+
+  /// By the first two words. A parser takes longer to make than a snapshot, so one that has
+  /// succeeded is used again.
+  private final Map<List<String>, Ready> spares = new ConcurrentHashMap<>();
 
   private final Varve varve;
   private final Terminal outer;
@@ -32,9 +36,15 @@ final class InsideCommands implements Commands {
     this.outer = outer;
   }
 
-  /// A command that is ready for its arguments, and serves one request.
+  /// A command that is ready for its arguments, and serves one request at a time.
+  ///
+  /// @param again see [ParserReuse]
   private record Ready(
-      Root root, CommandLine parser, ByteArrayOutputStream out, ByteArrayOutputStream err) {}
+      Root root,
+      CommandLine parser,
+      boolean again,
+      ByteArrayOutputStream out,
+      ByteArrayOutputStream err) {}
 
   private Ready prepare(List<String> verb) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -54,22 +64,22 @@ final class InsideCommands implements Commands {
             .setAllowOptionsAsOptionParameters(true)
             .setEndOfOptionsDelimiter("\0")
             .setExpandAtFiles(false);
-    return new Ready(root, parser, out, err);
+    return new Ready(root, parser, ParserReuse.isSafe(parser), out, err);
   }
 
-  private Ready take(List<String> verb) {
-    CompletableFuture<Ready> spare = spares.remove(verb);
+  private void keep(List<String> verb, Ready ready) {
     if (spares.size() >= MOST_SPARES) {
       spares.clear();
     }
-    Ready ready = spare == null ? prepare(verb) : spare.join();
-    spares.put(verb, CompletableFuture.supplyAsync(() -> prepare(verb)));
-    return ready;
+    ready.out.reset();
+    ready.err.reset();
+    spares.put(verb, ready);
   }
 
   @Override
   public Outcome run(List<String> words) {
-    Ready ready = take(words.stream().limit(2).toList());
+    List<String> verb = words.stream().limit(2).toList();
+    Ready ready = Objects.requireNonNullElseGet(spares.remove(verb), () -> prepare(verb));
     List<String> all = new ArrayList<>(words);
     all.addAll(List.of("--json", "--yes"));
 
@@ -81,9 +91,14 @@ final class InsideCommands implements Commands {
                 new UsageException("a pattern deletes nothing here", "name what is to go"),
                 "--json")
             : CommandTree.run(ready.root, ready::parser, all.toArray(String[]::new));
-    return new Outcome(
-        code,
-        ready.out.toString(StandardCharsets.UTF_8),
-        ready.err.toString(StandardCharsets.UTF_8));
+    Outcome outcome =
+        new Outcome(
+            code,
+            ready.out.toString(StandardCharsets.UTF_8),
+            ready.err.toString(StandardCharsets.UTF_8));
+    if (ready.again && code == ExitCode.OK && ready.out.size() <= MOST_KEPT) {
+      keep(verb, ready);
+    }
+    return outcome;
   }
 }

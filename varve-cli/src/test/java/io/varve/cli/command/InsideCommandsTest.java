@@ -176,6 +176,14 @@ class InsideCommandsTest {
     assertThat(varve.disks().list("p")).hasSize(4).anyMatch(disk -> disk.name().equals("one"));
   }
 
+  @Test
+  void noTextOutlivesItsRequest() throws IOException {
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s", "description", "first"), 201);
+    post("/pools/p/disks/a/snapshots", Map.of("name", "t"), 201);
+    assertThat(get("/pools/p/disks/a/snapshots/s").body()).contains("first");
+    assertThat(get("/pools/p/disks/a/snapshots/t").body()).doesNotContain("first");
+  }
+
   /// On the command line a pattern is shown with all that it means before it goes.
   @Test
   void aPatternDeletesNothing() throws IOException {
