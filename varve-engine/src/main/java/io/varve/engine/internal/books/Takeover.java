@@ -50,7 +50,7 @@ final class Takeover {
       }
       Tables rows = rows();
       for (IntentRow intent : rows.intents.all()) {
-        own.note(intent.id(), intent.args(), true);
+        own.note(intent.id(), intent.args());
       }
       new BookFile(site.root().resolve(BookFile.NAME), site.row().id()).writeWhole(rows);
       PoolFile old = PoolFile.read(site.root());
@@ -96,7 +96,7 @@ final class Takeover {
         .forEach(known::insert);
     for (IntentRow intent : rows.intents.all()) {
       if (families.contains(intent.family()) && known.intents.get(intent.id()) == null) {
-        own.note(intent.id(), intent.args(), true);
+        own.note(intent.id(), intent.args());
         known.insert(intent);
       }
     }

@@ -40,10 +40,12 @@ public final class Journal {
     verbs.put(verb.name(), verb);
   }
 
-  private void note(PoolSite site, JournaledVerb verb, IntentRow row) throws IOException {
-    if (site.virtual() && (verb.reachesOut() || vmOf(row) != null)) {
+  private void note(Part part, JournaledVerb verb, IntentRow row) throws IOException {
+    if (part.site().virtual() && verb.reachesOut()) {
+      own.note(row.id(), row.args());
+    } else if (part.site().virtual() && part.args().textOrNull("vm") != null) {
       // A VM does not outlive the host.
-      own.note(row.id(), row.args(), verb.reachesOut());
+      own.mark(row.id());
     }
   }
 
@@ -116,7 +118,7 @@ public final class Journal {
             verb.name(),
             part.args().encode(),
             context.now());
-    note(part.site(), verb, row);
+    note(part, verb, row);
     return row;
   }
 

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -18,24 +19,21 @@ import org.jspecify.annotations.Nullable;
 /// any file of this host there, so that recovery takes such things from here alone.
 public final class OwnIntents {
   private final Path folder;
+  private final Path empty;
 
   public OwnIntents(Path home) {
     this.folder = home.resolve("intents");
+    this.empty = folder.resolve("empty");
   }
 
   private Path file(UUID intent) {
     return folder.resolve(intent.toString());
   }
 
-  /// Called before the intent itself is written.
-  ///
-  /// @param durable whether it is still needed after the host has crashed
-  public void note(UUID intent, String args, boolean durable) throws IOException {
-    if (!Files.isDirectory(folder)) {
-      Files.createDirectories(folder);
-    }
-    // Of a note that need not be durable, recovery asks only whether it is there.
-    Path written = durable ? folder.resolve(intent + PoolSite.UNFINISHED) : file(intent);
+  /// Keeps the arguments, also over a crash of the host. Called before the intent is written.
+  public void note(UUID intent, String args) throws IOException {
+    makeFolder();
+    Path written = folder.resolve(intent + PoolSite.UNFINISHED);
     try (FileChannel channel =
         FileChannel.open(
             written,
@@ -46,16 +44,33 @@ public final class OwnIntents {
       while (bytes.hasRemaining()) {
         channel.write(bytes);
       }
-      if (durable) {
-        channel.force(true);
-      }
+      channel.force(true);
     }
-    if (durable) {
-      Directories.replace(written, file(intent));
+    Directories.replace(written, file(intent));
+  }
+
+  /// Notes only that this home began the intent, and not durably. The note is a link to an empty
+  /// file: a file of its own would cost an inode for each disk and verb.
+  public void mark(UUID intent) throws IOException {
+    try {
+      Files.createLink(file(intent), empty);
+    } catch (FileSystemException | UnsupportedOperationException _) {
+      // The first note of this home, or a file system without links.
+      makeFolder();
+      Files.writeString(file(intent), "");
+      if (Files.notExists(empty)) {
+        Files.writeString(empty, "");
+      }
     }
   }
 
-  /// The arguments of an intent that this home wrote, else null.
+  private void makeFolder() throws IOException {
+    if (!Files.isDirectory(folder)) {
+      Files.createDirectories(folder);
+    }
+  }
+
+  /// The arguments of an intent that this home wrote, else null. Empty after [#mark].
   public @Nullable String args(UUID intent) throws IOException {
     try {
       return Files.readString(file(intent), StandardCharsets.UTF_8);
