@@ -2,7 +2,6 @@
 package io.varve.engine.internal.job;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
@@ -144,7 +143,12 @@ public final class Verbs {
         Map<UUID, PoolSite> families = new TreeMap<>();
         disks.forEach(found -> families.put(found.disk().family(), found.site()));
         Optional<T> done =
-            withRoom(families, () -> locked(new ArrayDeque<>(families.entrySet()), disks, verb));
+            withRoom(
+                families,
+                () ->
+                    locked(
+                        new ArrayDeque<>(families.entrySet()),
+                        () -> inFamilies(families, disks, verb)));
         if (done.isPresent()) {
           definitions.follow(disks);
           return done.get();
@@ -166,22 +170,23 @@ public final class Verbs {
     return disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
   }
 
-  /// Nothing if a disk was cut loose from its family before all locks were there.
-  private <T> Optional<T> locked(
-      Deque<Map.Entry<UUID, PoolSite>> left, List<Resolver.Found> disks, OnDisks<T> verb)
-      throws IOException {
+  private <T> T locked(Deque<Map.Entry<UUID, PoolSite>> left, InFamily<T> work) throws IOException {
     Map.Entry<UUID, PoolSite> next = left.poll();
-    if (next != null) {
-      try (PoolLocks.Held _ = context.locks().exclusive(next.getValue(), next.getKey())) {
-        waiting.requireNone(
-            disks.stream()
-                .map(Resolver.Found::disk)
-                .filter(disk -> disk.family().equals(next.getKey()))
-                .map(DiskRow::id)
-                .toList());
-        journal.recover(next.getValue(), next.getKey(), ids(disks));
-        return locked(left, disks, verb);
-      }
+    if (next == null) {
+      return work.run();
+    }
+    try (PoolLocks.Held _ = context.locks().exclusive(next.getValue(), next.getKey())) {
+      return locked(left, work);
+    }
+  }
+
+  /// Nothing if a disk was cut loose from its family before all locks were there.
+  private <T> Optional<T> inFamilies(
+      Map<UUID, PoolSite> families, List<Resolver.Found> disks, OnDisks<T> verb)
+      throws IOException {
+    waiting.requireNone(disks.stream().map(disk -> disk.disk().id()).toList());
+    for (Map.Entry<UUID, PoolSite> family : families.entrySet()) {
+      journal.recover(family.getValue(), family.getKey(), ids(disks));
     }
     List<Resolver.Found> now = new ArrayList<>();
     for (Resolver.Found disk : disks) {

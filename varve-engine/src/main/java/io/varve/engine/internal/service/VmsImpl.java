@@ -9,6 +9,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.state.StateInTheMaking;
@@ -156,15 +157,14 @@ final class VmsImpl implements Vms {
               boolean inside = VmsInside.isFor(name, found);
               for (Resolver.Found disk : found) {
                 names.require(disk, snapshot);
-                Room.requireForLayer(parts.context(), disk.site());
               }
+              List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
+              sites.forEach(site -> Room.requireForLayer(parts.context(), site));
               if (inside) {
                 SwitchOutcome outcome = this.inside.take(name, found, snapshot, spec, own);
                 return outcome(name, found, snapshot, own, outcome);
               }
-              for (Resolver.Found disk : found) {
-                Policy.require(parts.context(), disk.site(), Verb.STORAGE_SNAPSHOT);
-              }
+              sites.forEach(site -> Policy.require(parts.context(), site, Verb.STORAGE_SNAPSHOT));
               SwitchOutcome outcome =
                   own.runs()
                       ? takeLive(name, found, snapshot, spec)
