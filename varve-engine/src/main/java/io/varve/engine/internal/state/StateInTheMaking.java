@@ -38,8 +38,11 @@ public final class StateInTheMaking {
   public static StateInTheMaking begin(
       StateFolder folder, StateRecord record, @Nullable RunningVm vm, boolean whole, Path layer)
       throws IOException {
-    folder.begin(record, vm == null || !whole ? null : definition(vm), layer);
-    return new StateInTheMaking(folder, record);
+    // Nothing is added to the notes on some disks, and they reach what is asked.
+    boolean known = !whole && record.asked() == Consistency.CRASH;
+    StateRecord first = known ? record.sealed(Consistency.CRASH, List.of()) : record;
+    folder.begin(first, vm == null || !whole ? null : definition(vm), layer);
+    return new StateInTheMaking(folder, first);
   }
 
   private static @Nullable String definition(RunningVm vm) {
@@ -58,6 +61,9 @@ public final class StateInTheMaking {
 
   /// Adds what the VM has beside its disks, and notes what was reached.
   public void seal(Consistency reached, OwnFiles files) {
+    if (record.sealed()) {
+      return;
+    }
     try {
       List<VmFile> kept = new ArrayList<>();
       for (VmFile file : files.all()) {

@@ -180,6 +180,9 @@ public final class VmBook {
   public void sawFiles(String name, List<VmFile> files) throws IOException {
     Args args = new Args();
     files.forEach(file -> args.with(file.name(), file.file()));
+    if (Files.exists(places(name)) && Files.readString(places(name)).equals(args.encode())) {
+      return;
+    }
     Path whole = Files.createTempFile(folder, ".", "");
     Files.writeString(whole, args.encode());
     Files.move(whole, places(name), StandardCopyOption.ATOMIC_MOVE);
