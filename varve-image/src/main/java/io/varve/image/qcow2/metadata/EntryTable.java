@@ -20,6 +20,7 @@ import java.util.stream.LongStream;
 public final class EntryTable {
   private static final int PER_SECTOR = 512 / Long.BYTES;
   private static final int CHUNK_ENTRIES = 1 << 17;
+  private static final byte[] ZEROS = new byte[4096];
 
   private final long offset;
   private final int size;
@@ -31,9 +32,13 @@ public final class EntryTable {
 
   /// A table with these entries at a host offset; all of it is taken to be on disk already.
   public EntryTable(long offset, long[] entries) {
+    this(offset, entries.length, entries);
+  }
+
+  private EntryTable(long offset, int size, long[] entries) {
     this.offset = offset;
-    this.size = entries.length;
-    int used = size;
+    this.size = size;
+    int used = entries.length;
     while (used > 0 && entries[used - 1] == 0) {
       used--;
     }
@@ -42,14 +47,29 @@ public final class EntryTable {
 
   /// Reads `count` entries; what lies past the end of the storage is zero.
   public static EntryTable load(Storage storage, long offset, int count) throws IOException {
-    long[] entries = new long[count];
+    long[] entries = new long[0];
     for (int from = 0; from < count; from += CHUNK_ENTRIES) {
-      int n = Math.min(CHUNK_ENTRIES, count - from);
-      ByteBuffer chunk = ByteBuffer.allocate(n * Long.BYTES);
+      ByteBuffer chunk = ByteBuffer.allocate(Math.min(CHUNK_ENTRIES, count - from) * Long.BYTES);
       storage.read(offset + (long) from * Long.BYTES, chunk);
-      chunk.flip().asLongBuffer().get(entries, from, n);
+      int used = used(chunk.array()) / Long.BYTES;
+      if (used > 0) {
+        // A table of several chunks grows once.
+        int length = count > CHUNK_ENTRIES ? count : used;
+        entries = entries.length < length ? new long[length] : entries;
+        chunk.flip().asLongBuffer().get(entries, from, used);
+      }
     }
-    return new EntryTable(offset, entries);
+    return new EntryTable(offset, count, entries);
+  }
+
+  /// Where the blocks of zeros at the end begin.
+  private static int used(byte[] bytes) {
+    int end = bytes.length;
+    while (end >= ZEROS.length
+        && Arrays.equals(bytes, end - ZEROS.length, end, ZEROS, 0, ZEROS.length)) {
+      end -= ZEROS.length;
+    }
+    return end;
   }
 
   /// Writes `entries` whole at `offset`, bypassing any dirty marks: for a table nothing refers to
