@@ -10,8 +10,11 @@ import java.nio.ByteBuffer;
 /// Bytes are taken from the buffer itself: those between its position and its limit have arrived.
 /// One thread uses it.
 final class Input {
+  /// Enough for a guest that is idle, as most of a thousand clones are.
+  private static final int FIRST_BYTES = 16 << 10;
+
   /// What a unix socket hands over at once.
-  private static final int FIRST_BYTES = 256 << 10;
+  private static final int BUSY_BYTES = 256 << 10;
 
   /// Runs before the peer is waited for: it may be waiting itself.
   interface BeforeWaiting {
@@ -21,6 +24,9 @@ final class Input {
   private final int most;
   private Wire wire;
   private ByteBuffer bytes;
+
+  /// The buffer has been full, so more may have arrived than it took.
+  private boolean busy;
 
   /// @param most bytes that can be asked for at a time
   Input(Wire wire, int most) {
@@ -60,6 +66,7 @@ final class Input {
       int got;
       try {
         got = wire.read(bytes);
+        busy |= !bytes.hasRemaining();
       } finally {
         bytes.limit(bytes.position()).position(start);
       }
@@ -98,8 +105,9 @@ final class Input {
     if (!bytes.hasRemaining()) {
       bytes.position(0).limit(0);
     }
-    if (count > bytes.capacity()) {
-      int larger = Math.min(most, Math.max(count, 2 * bytes.capacity()));
+    int wanted = busy ? Math.clamp(BUSY_BYTES, count, most) : count;
+    if (wanted > bytes.capacity()) {
+      int larger = Math.min(most, Math.max(wanted, 2 * bytes.capacity()));
       bytes = ByteBuffer.allocateDirect(larger).put(bytes).flip();
     } else if (count > bytes.capacity() - bytes.position()) {
       bytes.compact().flip();

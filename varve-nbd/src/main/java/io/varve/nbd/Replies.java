@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 
 /// Gathers the replies to what a client has sent, and sends them at once. One thread uses it.
 final class Replies {
-  private static final int FIRST_BYTES = 256 << 10;
+  private static final int FIRST_BYTES = 16 << 10;
   private static final int LONGEST_TEXT = 1024;
   private static final int ERROR_BYTES = Integer.BYTES + Short.BYTES;
 
