@@ -108,7 +108,7 @@ public final class DiskServer implements Closeable {
       ExportPlaces.offer(varve, offers, word);
     }
     putBackElsewhere(varve, host.announced(), options);
-    ClientNotes clients = new ClientNotes(options.folder());
+    ClientNotes clients = new ClientNotes(options.folder(), options.home());
     new LeftWrites(varve, clients, options.log()).putBack();
     GuestHost guests = GuestHost.of(varve);
     GuestResets resets = new GuestResets(options.folder());
@@ -179,7 +179,7 @@ public final class DiskServer implements Closeable {
     if (last == null || !Files.isDirectory(last) || ServerLock.isSame(last, options.folder())) {
       return;
     }
-    ClientNotes left = new ClientNotes(last);
+    ClientNotes left = new ClientNotes(last, options.home());
     if (!left.isAnyLeft()) {
       return;
     }

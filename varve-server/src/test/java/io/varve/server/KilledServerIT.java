@@ -12,6 +12,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.ScratchFileSystem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -54,6 +55,30 @@ class KilledServerIT {
       }
       assertThat(bed.read("a", 2900 << 10)).isEqualTo(29);
       assertThat(QemuTools.require().check(bed.verbs.disks().path(at("a"))).corruptions()).isZero();
+    }
+  }
+
+  /// `/run` has a tenth of the host's memory.
+  @Test
+  void moreIsPutBackThanTheFolderOfTheSocketsHasRoomFor() throws IOException {
+    Path run = Files.createTempDirectory("run");
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
+        ScratchFileSystem small = ScratchFileSystem.tmpfs(run, 2 << 20)) {
+      bed.end();
+      ServerProcess first = new ServerProcess(bed.home, small.root());
+      try (NbdShell client = NbdShell.waiting(small.root().resolve("nbd.sock"), "p/a")) {
+        client.run("write -P 5 1M 8M");
+        first.kill();
+        try (ServerProcess next = new ServerProcess(bed.home, small.root())) {
+          assertThat(next.said).anyMatch(line -> line.startsWith("p/a: put back"));
+          client.run("read -P 5 1M 8M");
+          client.end();
+        }
+      }
+      assertThat(bed.home).isDirectoryNotContaining("glob:**.copied*");
+    } finally {
+      Files.delete(run.resolve("tmpfs"));
+      Files.delete(run);
     }
   }
 

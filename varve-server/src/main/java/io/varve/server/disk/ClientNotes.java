@@ -21,6 +21,7 @@ public final class ClientNotes {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
 
   private final Path folder;
+  private final CopyPlaces copies;
   private final long since = System.nanoTime();
 
   /// Disks whose clients may come back. Guarded by this.
@@ -29,8 +30,13 @@ public final class ClientNotes {
   private volatile boolean ending;
 
   /// @param folder of the server's sockets; best in memory
-  public ClientNotes(Path folder) {
+  public ClientNotes(Path folder, Path home) {
     this.folder = folder;
+    this.copies = new CopyPlaces(folder, home);
+  }
+
+  CopyPlaces copies() {
+    return copies;
   }
 
   /// This start of the host.

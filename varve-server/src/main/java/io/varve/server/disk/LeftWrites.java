@@ -40,7 +40,6 @@ import org.jspecify.annotations.Nullable;
 /// Each step can be repeated. Nothing is put back into a disk that has gone another way since.
 public final class LeftWrites {
   static final String NOTES = ".notes";
-  private static final String COPIED = ".copied";
 
   /// Begins a line of the notes' text file: the number of the first layer that counts.
   static final String FROM = "from ";
@@ -52,6 +51,9 @@ public final class LeftWrites {
   private static final int MOST_ATTEMPTS = 6;
 
   private static final int PIECE = 1 << 20;
+
+  /// Before each change in the copy: its offset, its length, and whether data follows.
+  private static final int HEAD = 3 * Long.BYTES;
 
   private final Varve varve;
   private final ClientNotes clients;
@@ -95,8 +97,7 @@ public final class LeftWrites {
   }
 
   private void forget(String key, boolean waits) throws IOException {
-    // A copy that outlived the note would be put back after the next kill, into another disk.
-    Files.deleteIfExists(clients.file(key, COPIED));
+    clients.copies().delete(key);
     if (waits) {
       clients.await(key);
     } else {
@@ -134,10 +135,10 @@ public final class LeftWrites {
   }
 
   private void putBack(DiskHost.Known disk, String key, Noted noted) throws IOException {
-    Path copied = clients.file(key, COPIED);
+    Path copied = clients.copies().find(key);
     List<Note> changes = List.of();
     boolean untouched = true;
-    if (!Files.exists(copied)) {
+    if (copied == null) {
       NoteFile.Left left = NoteFile.read(clients.file(key, NOTES));
       changes = left.notes().stream().filter(each -> each.layer() >= noted.from).toList();
       if (changes.isEmpty()) {
@@ -147,13 +148,14 @@ public final class LeftWrites {
       untouched = noted.isUntouchedSince(left.lastAlive() + ALIVE_MILLIS);
     }
     try (HeldDisk held = open(disk)) {
-      if (!Files.exists(copied)) {
+      if (copied == null) {
         if (!untouched || !isTheSame(held, noted.layers.getLast())) {
           log.accept(
               "%s was changed since its server was killed: left out %s that no client had flushed"
                   .formatted(disk.address(), Count.of(changes.size(), "write")));
           return;
         }
+        copied = clients.copies().choose(key, changes.stream().mapToLong(LeftWrites::bytes).sum());
         copy(changes, noted.layers, copied);
       }
       long writes = write(copied, held.chain());
@@ -203,8 +205,13 @@ public final class LeftWrites {
     return true;
   }
 
+  /// What a change takes in the copy.
+  private static long bytes(Note change) {
+    return HEAD + (change.host() < 0 ? 0 : change.length());
+  }
+
   private static void copy(List<Note> changes, List<Path> layers, Path copied) throws IOException {
-    Path whole = copied.resolveSibling(copied.getFileName() + ".part");
+    Path whole = CopyPlaces.part(copied);
     Map<Integer, FileChannel> files = new HashMap<>();
     try (FileChannel to =
         FileChannel.open(
@@ -216,7 +223,7 @@ public final class LeftWrites {
             // It holds what guests have written.
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
       for (Note each : changes) {
-        ByteBuffer head = ByteBuffer.allocate(24);
+        ByteBuffer head = ByteBuffer.allocate(HEAD);
         head.putLong(each.offset()).putLong(each.length()).putLong(each.host() < 0 ? 0 : 1).flip();
         to.write(head);
         if (each.host() >= 0) {
@@ -250,7 +257,7 @@ public final class LeftWrites {
   private static long write(Path copied, Chain disk) throws IOException {
     long writes = 0;
     try (FileChannel from = FileChannel.open(copied, StandardOpenOption.READ)) {
-      ByteBuffer head = ByteBuffer.allocate(24);
+      ByteBuffer head = ByteBuffer.allocate(HEAD);
       ByteBuffer piece = ByteBuffer.allocateDirect(PIECE);
       while (from.position() < from.size()) {
         fill(from, head.clear());

@@ -4,11 +4,13 @@ package io.varve.server.disk;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.image.storage.Zeros;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -25,16 +27,17 @@ import java.util.List;
 /// 64  half 0, then half 1: notes of 48 bytes: stamp, guest offset, length, host offset, layer
 /// ```
 ///
-/// One half takes notes, while the other waits for a flush. The file is sparse, and a half is
-/// allocated as it fills.
+/// One half takes notes, while the other waits for a flush. The file is sparse: a half is allocated
+/// as it fills, and freed after its flush.
 ///
 /// **Threads.** Any.
 final class NoteFile implements Closeable {
-  /// Notes in a half.
-  static final int ROOM = 128 << 10;
+  /// Notes in a half. Each flush of the server's own costs its clients processor time, so it comes
+  /// about when the kernel would begin to write as well.
+  static final int ROOM = 512 << 10;
 
   /// Data that the notes of a half lead to. The next server has to copy it.
-  static final long MOST_BYTES = 512L << 20;
+  static final long MOST_BYTES = 2L << 30;
 
   private static final int HEAD = 64;
   private static final int NOTE = 48;
@@ -44,9 +47,11 @@ final class NoteFile implements Closeable {
   /// Notes that are allocated at a time.
   private static final int STEP = 256;
 
-  private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(STEP * NOTE);
+  /// Notes that stay allocated in an empty half.
+  private static final int KEPT = 16 * STEP;
 
-  private final FileChannel file;
+  private final FileStorage file;
+  private final long mostBytes;
   private final ByteBuffer memory;
   private final int[] allocated = new int[2];
 
@@ -71,25 +76,26 @@ final class NoteFile implements Closeable {
   /// @param notes in the order in which they were made
   record Left(List<Note> notes, long lastAlive) {}
 
-  private NoteFile(FileChannel file) throws IOException {
+  private NoteFile(FileStorage file, long mostBytes) throws IOException {
     this.file = file;
-    this.memory = file.map(FileChannel.MapMode.READ_WRITE, 0, SIZE);
+    this.mostBytes = mostBytes;
+    try (FileChannel mapped =
+        FileChannel.open(file.path(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+      this.memory = mapped.map(FileChannel.MapMode.READ_WRITE, 0, SIZE);
+    }
     allocate(0);
     allocate(1);
     memory.putLong(0, 1).putLong(8, 2);
   }
 
   /// Makes an empty one.
-  static NoteFile create(Path path) throws IOException {
-    FileChannel file =
-        FileChannel.open(
-            path,
-            StandardOpenOption.READ,
-            StandardOpenOption.WRITE,
-            StandardOpenOption.CREATE,
-            StandardOpenOption.TRUNCATE_EXISTING);
+  ///
+  /// @param mostBytes counts where it is less than [#MOST_BYTES]
+  static NoteFile create(Path path, long mostBytes) throws IOException {
+    Files.deleteIfExists(path);
+    FileStorage file = FileStorage.create(path, LockMode.NONE);
     try {
-      return new NoteFile(file);
+      return new NoteFile(file, Math.min(mostBytes, MOST_BYTES));
     } catch (IOException | RuntimeException e) {
       file.close();
       throw e;
@@ -98,11 +104,21 @@ final class NoteFile implements Closeable {
 
   /// Comes before the memory is touched: on a full store a missing page would end the process.
   private void allocate(int half) throws IOException {
-    ByteBuffer zeros = ZEROS.duplicate();
-    while (zeros.hasRemaining()) {
-      file.write(zeros, (long) at(ROOM, half, allocated[half]) + zeros.position());
-    }
+    Zeros.write(file, at(ROOM, half, allocated[half]), STEP * NOTE);
     allocated[half] += STEP;
+  }
+
+  /// Called for a half that is empty.
+  private void free(int half) {
+    int many = allocated[half] - KEPT;
+    if (many > 0) {
+      allocated[half] = KEPT;
+      try {
+        file.punch(at(ROOM, half, KEPT), (long) many * NOTE);
+      } catch (IOException _) {
+        // The room stays allocated.
+      }
+    }
   }
 
   private static int at(int room, int half, int slot) {
@@ -136,7 +152,7 @@ final class NoteFile implements Closeable {
     VarHandle.releaseFence();
     memory.putLong(at, memory.getLong(8 * half));
     bytes += note.host < 0 ? 0 : note.length;
-    if (used >= ROOM / 2 || bytes >= MOST_BYTES / 2) {
+    if (used >= ROOM / 2 || bytes >= mostBytes / 2) {
       due = true;
     }
     return true;
@@ -148,7 +164,7 @@ final class NoteFile implements Closeable {
   }
 
   private boolean hasRoom() {
-    if (used == ROOM || bytes >= MOST_BYTES) {
+    if (used == ROOM || bytes >= mostBytes) {
       return false;
     }
     try {
@@ -191,6 +207,7 @@ final class NoteFile implements Closeable {
     if (waiting && turn == turns) {
       memory.putLong(8 * (1 - half()), memory.getLong(8 * half()) + 1);
       waiting = false;
+      free(1 - half());
     }
   }
 

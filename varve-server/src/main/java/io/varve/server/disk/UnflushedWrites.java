@@ -28,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 /// A flush or a snapshot ends the notes that were made before it began. Where a client asks for
 /// neither, the server flushes behind its writes. The client waits only if it outruns the store.
 final class UnflushedWrites implements Closeable {
+  /// Data that a half of the notes may lead to on a host without room.
+  private static final long LEAST_BYTES = 32 << 20;
+
   private final Chain disk;
   private final ClientNotes clients;
   private final String key;
@@ -76,7 +79,9 @@ final class UnflushedWrites implements Closeable {
           "what its clients had written when the server was killed is not put back yet. See the log"
               + " of varve serve, and start it anew");
     }
-    this.notes = NoteFile.create(file);
+    clients.copies().delete(key);
+    // Both halves of the notes fit into half of the room.
+    this.notes = NoteFile.create(file, Math.max(LEAST_BYTES, clients.copies().room() / 4));
     try {
       lives();
       clients.begin(key);

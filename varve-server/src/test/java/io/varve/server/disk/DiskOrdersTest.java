@@ -44,7 +44,7 @@ class DiskOrdersTest {
           new ServedDisks(
               varve,
               Offers.read(folder.resolve("served")),
-              new ClientNotes(folder),
+              new ClientNotes(folder, folder),
               new GuestResets(folder),
               socket);
       DiskOrders.Switch a = prepare(varve, disks, "a");

@@ -19,6 +19,14 @@ import org.junit.jupiter.api.io.TempDir;
 class NoteFileTest {
   @TempDir Path folder;
 
+  private NoteFile create() throws IOException {
+    return NoteFile.create(folder.resolve("notes"), Long.MAX_VALUE);
+  }
+
+  private long allocated() throws IOException {
+    return FileStat.of(folder.resolve("notes")).blocks() * 512;
+  }
+
   /// @param covers so many notes were made before it began
   private record Flush(long turn, int covers) {}
 
@@ -29,7 +37,7 @@ class NoteFileTest {
     List<Note> made = new ArrayList<>();
     List<Flush> flushes = new ArrayList<>();
     int durable = 0;
-    try (NoteFile notes = NoteFile.create(file)) {
+    try (NoteFile notes = create()) {
       for (int step = 0; step < 300; step++) {
         int kind = random.nextInt(3);
         if (kind == 0) {
@@ -58,7 +66,7 @@ class NoteFileTest {
   @Test
   void twoFullHalvesTakeNoMoreBeforeAFlush() throws IOException {
     Note large = new Note(0, NoteFile.MOST_BYTES, 0, 0);
-    try (NoteFile notes = NoteFile.create(folder.resolve("notes"))) {
+    try (NoteFile notes = create()) {
       assertThat(
               List.of(
                   notes.add(large, 0),
@@ -76,7 +84,7 @@ class NoteFileTest {
 
   @Test
   void aNoteFromBeforeAFlushIsRefused() throws IOException {
-    try (NoteFile notes = NoteFile.create(folder.resolve("notes"))) {
+    try (NoteFile notes = create()) {
       long seen = notes.turns();
       notes.flushed(notes.turn());
 
@@ -87,9 +95,37 @@ class NoteFileTest {
   /// The notes of a thousand clones lie in `/run`.
   @Test
   void aNewOneTakesNextToNoRoom() throws IOException {
-    NoteFile.create(folder.resolve("notes")).close();
+    create().close();
 
-    assertThat(FileStat.of(folder.resolve("notes")).blocks() * 512).isLessThan(300 << 10);
+    assertThat(allocated()).isLessThan(300 << 10);
+  }
+
+  @Test
+  void aFlushFreesTheRoomOfManyNotes() throws IOException {
+    try (NoteFile notes = create()) {
+      for (int round = 0; round < 3; round++) {
+        for (int i = 0; i < 50_000; i++) {
+          notes.add(new Note(i, 512, -1, round), notes.turns());
+        }
+        assertThat(NoteFile.read(folder.resolve("notes")).notes()).hasSize(50_000);
+        assertThat(allocated()).isGreaterThan(2 << 20);
+
+        notes.flushed(notes.turn());
+
+        assertThat(allocated()).isLessThan(1 << 20);
+      }
+    }
+  }
+
+  @Test
+  void withLessRoomForACopyAFlushIsDueSooner() throws IOException {
+    try (NoteFile notes = NoteFile.create(folder.resolve("notes"), 8 << 20)) {
+      notes.add(new Note(0, 3 << 20, 0, 0), 0);
+      assertThat(notes.isDue()).isFalse();
+
+      notes.add(new Note(0, 1 << 20, 0, 0), 0);
+      assertThat(notes.isDue()).isTrue();
+    }
   }
 
   /// The program may be upgraded between a kill and the next start.

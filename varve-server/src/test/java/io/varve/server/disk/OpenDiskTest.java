@@ -33,8 +33,8 @@ class OpenDiskTest {
           throw new IllegalStateException("there is no disk here");
         };
     DiskHost.Known known = new DiskHost.Known(DiskAddress.parse("p/a"), "key");
-    OpenDisk disk =
-        new OpenDisk(opener, known, new DiskMeter(), new ClientNotes(Path.of("/nowhere")));
+    Path nowhere = Path.of("/nowhere");
+    OpenDisk disk = new OpenDisk(opener, known, new DiskMeter(), new ClientNotes(nowhere, nowhere));
     Thread client =
         Thread.ofPlatform()
             .start(() -> {

@@ -18,6 +18,7 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -130,12 +131,26 @@ class UnflushedWritesTest {
     }
   }
 
+  /// The host may fail while a server puts writes back, and the home keeps the copy.
+  @Test
+  void aCopyFromBeforeTheLastBootIsDeleted() throws IOException {
+    ClientNotes clients = new ClientNotes(Files.createDirectory(folder.resolve("run")), folder);
+    Path old = Files.createFile(folder.resolve("key.copied"));
+    assertThat(clients.copies().find("key")).isEqualTo(old);
+
+    try (Chain chain = open(make("first", null))) {
+      new UnflushedWrites("key", chain, clients).close();
+    }
+
+    assertThat(old).doesNotExist();
+  }
+
   private static Chain open(Path file) throws IOException {
     return Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile()));
   }
 
   private UnflushedWrites notesOf(Chain chain) throws IOException {
-    return new UnflushedWrites("key", chain, new ClientNotes(folder));
+    return new UnflushedWrites("key", chain, new ClientNotes(folder, folder));
   }
 
   private List<NoteFile.Note> noted() throws IOException {
