@@ -33,6 +33,11 @@ final class NbdShell implements Closeable {
     return new NbdShell(List.of("qemu-io", "-t", "writeback", "--image-opts", disk));
   }
 
+  /// One that only reads, as a client of a snapshot must.
+  static NbdShell reading(String uri) throws IOException {
+    return new NbdShell(List.of("qemu-io", "-r", "-f", "raw", uri));
+  }
+
   /// One that needs no server.
   static NbdShell onFile(Path image) throws IOException {
     return new NbdShell(List.of("qemu-io", "-f", "qcow2", image.toString()));

@@ -11,12 +11,12 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.DiskHost;
-import io.varve.testkit.QemuTools;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.LocalTime;
 import java.time.ZoneId;
+import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
@@ -65,24 +65,15 @@ class ServedJobsIT {
     assertThat(view.state()).as(view.toString()).isEqualTo(state);
   }
 
-  /// Reads the open disk, which leaves a merge into its active layer.
-  private JobView leaveMerge(NbdShell client) throws IOException {
-    client.run("write -P 2 0 64k");
-    assertThat(bed.read("c", 0)).isEqualTo(2);
-    client.run("write -P 3 64k 64k");
-    return bed.verbs.jobs().list("p", false).getFirst();
-  }
-
-  @Test
-  void aMergeEndsWhenTheClientHasLeft() throws Exception {
-    JobView merge;
-    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
-      merge = leaveMerge(client);
-    }
-    await(merge.shortId(), JobState.DONE);
-    assertThat(bed.read("c", 0)).isEqualTo(2);
-    assertThat(bed.read("c", 65536)).isEqualTo(3);
-    assertThat(QemuTools.require().check(bed.verbs.disks().path(at("c"))).corruptions()).isZero();
+  /// Leaves a paused merge of 64 KiB into the active layer of the clone.
+  private void leaveMerge() {
+    byte[] cluster = new byte[65536];
+    Arrays.fill(cluster, (byte) 2);
+    bed.verbs.data().write(at("c"), 0, new ByteArrayInputStream(cluster), cluster.length);
+    bed.verbs.snapshots().create(at("c"), "one", SnapshotKindChoice.AUTO);
+    bed.verbs.data().write(at("c"), 65536, new ByteArrayInputStream(cluster), cluster.length);
+    String job = bed.verbs.snapshots().delete(at("c@one")).jobs().getFirst().toString();
+    bed.verbs.jobs().pause(job);
   }
 
   @Test
@@ -130,8 +121,9 @@ class ServedJobsIT {
         client.run("read -P " + range);
       }
     }
-    for (JobView merge : bed.verbs.jobs().list("p", false)) {
-      await(merge.shortId(), JobState.DONE);
+    for (int i = 0; i < 400 && bed.verbs.disks().show(at("c")).depth() > 1; i++) {
+      server.nudge();
+      Thread.sleep(50);
     }
     try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
       client.run("read -P 1 8k 1016k");
@@ -141,8 +133,11 @@ class ServedJobsIT {
 
   @Test
   void noMergeStaysBehindInTheFamilyThatACloneHasLeft() throws Exception {
-    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
-      String merge = leaveMerge(client).shortId();
+    bed.verbs.snapshots().create(at("c"), "s", SnapshotKindChoice.AUTO);
+    // The reader of the snapshot keeps the merge waiting.
+    try (NbdShell _ = new NbdShell(bed.uri("p/c"));
+        NbdShell _ = NbdShell.reading(bed.uri("p/c@s"))) {
+      String merge = bed.verbs.snapshots().delete(at("c@s")).jobs().getFirst().toString();
       // Once, the server finds a job by itself.
       nudges = false;
       await(bed.verbs.clones().flatten(at("c")).toString(), JobState.DONE);
@@ -152,16 +147,18 @@ class ServedJobsIT {
 
   @Test
   void reasonsNameTheServerAndAHarmlessCure() throws Exception {
-    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
-      String merge = leaveMerge(client).shortId();
-      assertThat(reasonOfRun(merge)).contains("varve serve writes", "client has left");
+    String job = bed.verbs.clones().flatten(at("c")).toString();
+    bed.verbs.jobs().pause(job);
+    try (NbdShell _ = new NbdShell(bed.uri("p/c"))) {
+      bed.verbs.jobs().resume(job);
+      assertThat(reasonOfRun(job)).contains("varve serve writes", "client has left");
       assertThatExceptionOfType(BusyException.class)
           .isThrownBy(
               () -> bed.verbs.data().write(at("c"), 0, new ByteArrayInputStream(new byte[1]), 1))
           .satisfies(e -> assertThat(e.reason()).contains("varve serve").doesNotContain("java"))
           .satisfies(e -> assertThat(e.cure()).contains("Leave the server running"));
       bed.verbs.snapshots().create(at("c"), "cure", SnapshotKindChoice.AUTO);
-      await(merge, JobState.DONE);
+      await(job, JobState.DONE);
     }
   }
 
@@ -199,11 +196,8 @@ class ServedJobsIT {
   void theBacklogHasJobsThatHaveNotBegun() throws Exception {
     bed.verbs.clones().fast(at("a@base"), "file");
     bed.verbs.jobs().pause(bed.verbs.clones().flatten(at("file")).toString());
-    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
-      leaveMerge(client);
-      client.run("flush");
-      assertThat(bed.call("GET", "/metrics", null).body())
-          .contains("varve_merge_backlog_bytes{pool=\"p\"} " + ((4 << 20) + 65536));
-    }
+    leaveMerge();
+    assertThat(bed.call("GET", "/metrics", null).body())
+        .contains("varve_merge_backlog_bytes{pool=\"p\"} " + ((4 << 20) + 65536));
   }
 }

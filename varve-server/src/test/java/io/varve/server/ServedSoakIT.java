@@ -102,7 +102,7 @@ class ServedSoakIT {
     return of.stream().map(SoakClient::now).toList();
   }
 
-  /// A snapshot, and every few seconds a clone. Older snapshots go.
+  /// A snapshot, and every few seconds a clone. Older snapshots go, and at times the newest.
   private void step(ServerBed bed, int i) throws IOException {
     clients.forEach(each -> each.forEach(SoakClient::requireGood));
     int which = i % DISKS.size();
@@ -112,7 +112,11 @@ class ServedSoakIT {
     DiskAddress snapshot = at(disk + "@s" + i);
     bed.verbs.snapshots().create(at(disk), "s" + i, SnapshotKindChoice.AUTO);
     judge(bed, snapshot.toString(), writers, before);
-    snapshots.add(snapshot);
+    if (i % 7 < 2) {
+      bed.verbs.snapshots().delete(snapshot);
+    } else {
+      snapshots.add(snapshot);
+    }
     if (i % 5 == 0) {
       before = moments(writers);
       bed.verbs.clones().fast(at(disk), "c" + i);

@@ -17,6 +17,8 @@ import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.merge.RemoveLayer;
 import io.varve.engine.internal.merge.RetireLayer;
+import io.varve.engine.internal.merge.ServedMerge;
+import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
@@ -32,6 +34,7 @@ import io.varve.engine.internal.verb.DeleteInside;
 import io.varve.engine.internal.verb.FollowedVerb;
 import io.varve.engine.internal.verb.ImportTree;
 import io.varve.engine.internal.verb.LabelSnapshot;
+import io.varve.engine.internal.verb.LiveDisk;
 import io.varve.engine.internal.verb.LoadInside;
 import io.varve.engine.internal.verb.MakeDisk;
 import io.varve.engine.internal.verb.ReceiveInside;
@@ -99,6 +102,7 @@ public record Parts(
     PromoteClone promote,
     FlattenJob flatten,
     Compaction compaction,
+    StayingLayers staying,
     JobRunner jobs) {
 
   public static Parts of(Context context) {
@@ -165,8 +169,17 @@ public record Parts(
             new PromoteClone(context, journal),
             new FlattenJob(context, cut, reaper, sessions),
             new Compaction(context, queue, reclaim),
+            new StayingLayers(context, queue),
             jobs);
-    jobs.register(new MergeJob(context, commit, parts.reaper, sessions));
+    ServedMerge served =
+        new ServedMerge(
+            context,
+            verbs,
+            runners,
+            reaper,
+            (server, disk, name) ->
+                parts.takeLive.takeOne(server, LiveDisk.of(context, server, disk), name, true));
+    jobs.register(new MergeJob(context, commit, reaper, sessions, served));
     jobs.register(parts.flatten);
     jobs.register(reclaim);
     journal.register(cut);

@@ -154,14 +154,14 @@ public final class JobRunner {
   }
 
   private JobRow work(PoolSite site, JobRow row, boolean atAnyTime) throws IOException {
-    JobRun run = new JobRun(context, journal, site, row, atAnyTime);
+    JobRun run = new JobRun(context, journal, waiting, site, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
       return end(run, JobState.FAILED, "this Varve knows no jobs of kind " + row.kind());
     }
     try {
       site.requirePresent();
-      requireNoWaitingClient(row);
+      run.requireNoWaitingClient();
       kind.run(run);
       refresh.merged(site, row.family());
       return end(run, JobState.DONE, null);
@@ -180,14 +180,6 @@ public final class JobRunner {
     } catch (IOException | RuntimeException e) {
       // Space may come back, and what was done so far is kept.
       return end(run, lacksSpace(e) ? JobState.WAITING : JobState.FAILED, Problems.reason(e));
-    }
-  }
-
-  private void requireNoWaitingClient(JobRow row) throws IOException {
-    try {
-      waiting.requireNoneOf(row.family());
-    } catch (BusyException e) {
-      throw JobWaitException.forServer(Problems.reason(e));
     }
   }
 
@@ -234,7 +226,7 @@ public final class JobRunner {
     PoolSite site = siteOf(row);
     try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
       if (held != null && row.state() == JobState.CANCELLED) {
-        free(new JobRun(context, journal, site, row, true));
+        free(new JobRun(context, journal, waiting, site, row, true));
       }
     }
   }

@@ -45,6 +45,8 @@ import java.util.concurrent.CancellationException;
 ///    and verbs on other layers go on beside this.
 /// 3. Under the lock: [MergeCommit].
 ///
+/// Where Varve's own server writes to that node, [ServedMerge] comes first.
+///
 /// How far step 2 is, is in the row of the job; what is moved twice after a crash does no harm.
 public final class MergeJob implements JobKind {
   static final String NAME = "merge";
@@ -56,15 +58,22 @@ public final class MergeJob implements JobKind {
   private final MergeCommit commit;
   private final Reaper reaper;
   private final OpenSessions sessions;
+  private final ServedMerge served;
 
   /// Whether data beneath the merged layers was copied, which [ReclaimJob] has to know.
   static final String FROM_BENEATH = "from-beneath";
 
-  public MergeJob(Context context, MergeCommit commit, Reaper reaper, OpenSessions sessions) {
+  public MergeJob(
+      Context context,
+      MergeCommit commit,
+      Reaper reaper,
+      OpenSessions sessions,
+      ServedMerge served) {
     this.context = context;
     this.commit = commit;
     this.reaper = reaper;
     this.sessions = sessions;
+    this.served = served;
   }
 
   @Override
@@ -75,6 +84,7 @@ public final class MergeJob implements JobKind {
   @Override
   public void run(JobRun job) throws IOException {
     for (int round = 0; round < MOST_ROUNDS; round++) {
+      served.freeze(job);
       Optional<OpenRun> claimed = job.alone(() -> claim(job));
       if (claimed.isEmpty()) {
         return;
@@ -97,6 +107,7 @@ public final class MergeJob implements JobKind {
 
   @Override
   public void cancelled(JobRun job) throws IOException {
+    served.deleteOwnSnapshot(job);
     // Layers may have been deleted since it was queued: their merge is cancelled as well.
     job.save(MergeQueue.withAll(job.args(), plan(job)));
     String run = job.args().textOrNull("run");
@@ -122,6 +133,7 @@ public final class MergeJob implements JobKind {
 
   /// The run that this job is for, as the tree is now; none if nothing of it is left.
   private Optional<OpenRun> claim(JobRun job) throws IOException {
+    job.requireNoWaitingClient();
     Set<UUID> wanted = MergeQueue.layers(job.args());
     UUID family = job.row().family();
     Plan plan = plan(job);
@@ -129,7 +141,7 @@ public final class MergeJob implements JobKind {
       job.freed(reaper.removeUnread(job.site(), family, null).bytes());
     }
     for (Run run : plan.runs()) {
-      if (run.holds(wanted)) {
+      if (run.holds(wanted) && !StayingLayers.leave(job, run)) {
         requireTaker(job.site(), run.top());
         List<LayerRow> changed = new ArrayList<>(run.gone());
         changed.add(run.top());

@@ -19,8 +19,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
-/// Queues a job for each run of retired layers that has none. Can be repeated.
+/// Queues a job for each run of retired layers that has none, but for [StayingLayers]. Can be
+/// repeated.
 public final class MergeQueue {
   private static final String LAYERS = "layers";
   private static final String CLONES = "clones";
@@ -45,7 +47,11 @@ public final class MergeQueue {
     plan.runs().stream()
         .filter(run -> run.holds(own))
         .forEach(run -> run.gone().forEach(row -> all.add(row.id())));
-    return args.withList(LAYERS, List.copyOf(all));
+    return withLayers(args, all);
+  }
+
+  static Args withLayers(Args args, Set<UUID> layers) {
+    return args.withList(LAYERS, List.copyOf(layers));
   }
 
   /// True if the job may merge any layer into a clone.
@@ -57,8 +63,8 @@ public final class MergeQueue {
   ///
   /// @param tree of the family, as it is
   /// @param explicit layers deleted by name just now, with the names
-  /// @param anew the user asked for it: into clones too, and what failed or was cancelled is tried
-  ///   again
+  /// @param anew the user asked for it: into clones too, and what failed, was cancelled or was left
+  ///   is tried again
   List<UUID> ensure(
       CatalogTx tx, UUID pool, UUID family, Family tree, Map<UUID, String> explicit, boolean anew) {
     List<JobRow> all = tx.jobsOfFamily(pool, family);
@@ -71,8 +77,11 @@ public final class MergeQueue {
             .sorted(Comparator.comparing(job -> job.state().ended()))
             .toList();
     List<UUID> found = new ArrayList<>();
+    Predicate<Run> left = StayingLayers.leftBy(all);
     for (Run run : Plan.of(tree, explicit.keySet(), anew).runs()) {
-      found.add(jobFor(tx, pool, run, jobs, explicit, anew));
+      if (anew || !left.test(run)) {
+        found.add(jobFor(tx, pool, run, jobs, explicit, anew));
+      }
     }
     return found;
   }

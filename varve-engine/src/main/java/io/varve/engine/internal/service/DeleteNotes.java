@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
@@ -40,7 +41,12 @@ final class DeleteNotes {
           "nothing is merged or freed as long as the file of %s holds snapshots inside"
               .formatted(shown));
     } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
-      notes.add("the merge waits for the program that has %s open, such as a VM".formatted(shown));
+      String note =
+          ServerUse.writes(site.file(row))
+              ? "varve serve writes to %s: the disk goes on in a new layer, and the merged one"
+                  + " stays beneath it for now"
+              : "the merge waits for the program that has %s open, such as a VM";
+      notes.add(note.formatted(shown));
     }
   }
 

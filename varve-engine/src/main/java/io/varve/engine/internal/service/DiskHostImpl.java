@@ -38,7 +38,7 @@ final class DiskHostImpl implements DiskHost {
   DiskHostImpl(Parts parts) {
     this.parts = parts;
     this.given = new GivenDisks(parts);
-    this.jobs = new ServedJobs(parts.context(), parts.jobs());
+    this.jobs = new ServedJobs(parts.context(), parts.jobs(), parts.staying());
     this.backlog = new JobBacklog(parts.context());
   }
 

@@ -7,17 +7,21 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.JobRow;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.merge.Compaction;
+import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.JobWindow;
+import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -44,6 +48,7 @@ public final class JobsImpl implements Jobs {
   private final JobRunner runner;
   private final Graces graces;
   private final Compaction compaction;
+  private final StayingLayers staying;
 
   public JobsImpl(Parts parts) {
     this.context = parts.context();
@@ -51,6 +56,7 @@ public final class JobsImpl implements Jobs {
     this.runner = parts.jobs();
     this.graces = new Graces(parts);
     this.compaction = parts.compaction();
+    this.staying = parts.staying();
   }
 
   @Override
@@ -82,9 +88,16 @@ public final class JobsImpl implements Jobs {
     return Problems.guard(() -> {
       UUID only = pool == null ? null : resolver.pool(pool).row().id();
       graces.collectDue(only);
+      staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);
       return views(runner.runAll(row -> only == null || row.pool().equals(only)));
     });
+  }
+
+  private boolean isUnwritten(LayerRow layer) {
+    PoolRow pool = context.read(tx -> tx.pool(layer.pool())).orElse(null);
+    return pool != null
+        && !Problems.guard(() -> ImageUse.of(new PoolSite(pool).file(layer)).written());
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.merge.JobLayers;
+import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Run;
@@ -17,10 +18,10 @@ import io.varve.engine.model.NodeRole;
 import io.varve.engine.serve.DiskHost.Known;
 import io.varve.engine.serve.DiskHost.Use;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -29,8 +30,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Runs the jobs of the families that the server has disks of. While no job waits, a call costs one
-/// look at the books, however many disks are open.
+/// Runs the jobs of the families that the server has disks of. While no job waits, a call only
+/// looks at the books, however many disks are open.
 final class ServedJobs {
   /// A run writes to the books also where no job can go on. So without a change there is one a
   /// minute.
@@ -50,15 +51,17 @@ final class ServedJobs {
 
   private final Context context;
   private final JobRunner jobs;
+  private final StayingLayers staying;
 
   /// By family. Guarded by this.
   private final Map<UUID, Seen> seen = new HashMap<>();
 
   private volatile @Nullable UUID atWork;
 
-  ServedJobs(Context context, JobRunner jobs) {
+  ServedJobs(Context context, JobRunner jobs, StayingLayers staying) {
     this.context = context;
     this.jobs = jobs;
+    this.staying = staying;
   }
 
   /// True while jobs of this family run here.
@@ -67,6 +70,7 @@ final class ServedJobs {
   }
 
   synchronized void run(Function<Known, Use> uses, Consumer<String> log) {
+    staying.queue(layer -> isFree(layer, uses));
     Map<UUID, List<JobRow>> ready =
         Problems.guard(() -> context.read(tx -> tx.jobs())).stream()
             .filter(job -> job.state().ready())
@@ -79,6 +83,16 @@ final class ServedJobs {
         log.accept("jobs of %s: %s".formatted(rows.getFirst().subject(), e.reason()));
       }
     });
+  }
+
+  /// True for a layer of a served disk that no client writes to.
+  private boolean isFree(LayerRow layer, Function<Known, Use> uses) {
+    Use use =
+        context
+            .read(tx -> tx.disk(layer.disk()).flatMap(disk -> known(tx, disk)))
+            .map(uses)
+            .orElse(Use.NONE);
+    return use == Use.RESTING || (use == Use.OPEN && layer.role() != NodeRole.ACTIVE);
   }
 
   private Set<UUID> runIfDue(UUID family, Waiting now) throws IOException {
@@ -130,12 +144,11 @@ final class ServedJobs {
   }
 
   private static List<Known> disks(CatalogTx tx, UUID family) {
-    List<Known> disks = new ArrayList<>();
-    for (DiskRow disk : tx.disksOfFamily(family)) {
-      tx.pool(disk.pool())
-          .map(pool -> DiskAddress.disk(pool.name(), disk.name()))
-          .ifPresent(address -> disks.add(new Known(address, disk.id().toString())));
-    }
-    return disks;
+    return tx.disksOfFamily(family).stream().flatMap(disk -> known(tx, disk).stream()).toList();
+  }
+
+  private static Optional<Known> known(CatalogTx tx, DiskRow disk) {
+    return tx.pool(disk.pool())
+        .map(pool -> new Known(DiskAddress.disk(pool.name(), disk.name()), disk.id().toString()));
   }
 }

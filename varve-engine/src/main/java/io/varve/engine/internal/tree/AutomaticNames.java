@@ -4,10 +4,11 @@ package io.varve.engine.internal.tree;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.UUID;
 import java.util.function.Predicate;
 
-/// Names of the snapshots that Varve takes itself, of a disk as it is now: for a clone of it, or to
-/// read it beside its VM.
+/// Names of the snapshots that Varve takes itself, of a disk as it is now: for a clone of it, to
+/// read it beside its VM, or for a job.
 public final class AutomaticNames {
   public static final String PREFIX = "clone-";
 
@@ -36,6 +37,20 @@ public final class AutomaticNames {
   /// A name for a snapshot that is read, and then goes.
   public static String forReading(Instant now, Predicate<String> taken) {
     return free(READ, now, taken);
+  }
+
+  /// A name for a snapshot that a job takes, and deletes at once.
+  public static String forJob(UUID job, Instant now, Predicate<String> taken) {
+    return free(stem(job), now, taken);
+  }
+
+  /// True for a name as [#forJob] makes them for this job.
+  public static boolean isForJob(String name, UUID job) {
+    return name.startsWith(stem(job) + "-");
+  }
+
+  private static String stem(UUID job) {
+    return READ + "-job-" + job.toString().substring(0, 8);
   }
 
   private static String free(String stem, Instant now, Predicate<String> taken) {

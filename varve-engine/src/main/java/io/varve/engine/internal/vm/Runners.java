@@ -101,8 +101,7 @@ public final class Runners {
   /// The VM that has this file open as a disk, connected; null if no known one has. Varve's own
   /// server counts as one.
   public @Nullable Runner of(Path file) throws IOException {
-    String server = book.server().address();
-    Runner found = server == null ? null : having(file, new VmBook.Entry(server, server));
+    Runner found = serverOf(file);
     for (VmBook.Entry entry : found == null ? book.all() : List.<VmBook.Entry>of()) {
       found = having(file, entry);
       if (found != null) {
@@ -110,6 +109,12 @@ public final class Runners {
       }
     }
     return found;
+  }
+
+  /// Varve's own server, connected, if it has this file open as a disk.
+  public @Nullable Runner serverOf(Path file) throws IOException {
+    String server = book.server().address();
+    return server == null ? null : having(file, new VmBook.Entry(server, server));
   }
 
   /// What Varve's own server does with the disks of its clients.

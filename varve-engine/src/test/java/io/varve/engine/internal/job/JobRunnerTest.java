@@ -146,6 +146,12 @@ final class JobRunnerTest {
   void keepsTheLastThousandThatAreDone() {
     String first = queue();
     jobs.cancel(first);
+    varve.disks().create("p", "d", DiskSpec.of(MIB));
+    UUID layer = context.read(tx -> tx.layersOfPool(pool)).getFirst().id();
+    time.addAndGet(1);
+    String leaving = queue();
+    runner.change(UUID.fromString(leaving), row -> row.withArgs(EndedJobs.STAYS + "=" + layer));
+    jobs.run(leaving);
     for (int i = 0; i < EndedJobs.MOST + 5; i++) {
       time.addAndGet(1);
       queue();
@@ -155,8 +161,9 @@ final class JobRunnerTest {
     String last = queue();
     jobs.runAll("p");
     var left = jobs.list("p", true);
-    assertThat(left).hasSize(EndedJobs.MOST + 2);
+    assertThat(left).hasSize(EndedJobs.MOST + 3);
     assertThat(left.getFirst().id().toString()).isEqualTo(first);
+    assertThat(left.get(1).id().toString()).isEqualTo(leaving);
     assertThat(left.getLast().id().toString()).isEqualTo(last);
   }
 

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.merge;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.job.JobRun;
+import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.open.OpenRun;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.JobWaitException;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Room;
+import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.Run;
+import io.varve.engine.internal.vm.Runner;
+import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.model.NodeRole;
+import io.varve.engine.policy.Verb;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Prepares a merge with the layer that Varve's own server writes to.
+///
+/// The job takes a snapshot and deletes it at once. The client goes on in a new layer, and the job
+/// merges frozen layers alone. So it touches no file in which the server has noted a write.
+///
+/// The merged layer stays beneath the new one: see [StayingLayers].
+public final class ServedMerge {
+  /// Takes an automatic snapshot of a disk that the server has open, under the family's lock.
+  @FunctionalInterface
+  public interface LiveSnapshot {
+    void take(Runner server, Resolver.Found disk, String name) throws IOException;
+  }
+
+  private final Context context;
+  private final Verbs verbs;
+  private final Runners runners;
+  private final Reaper reaper;
+  private final LiveSnapshot snapshot;
+
+  public ServedMerge(
+      Context context, Verbs verbs, Runners runners, Reaper reaper, LiveSnapshot snapshot) {
+    this.context = context;
+    this.verbs = verbs;
+    this.runners = runners;
+    this.reaper = reaper;
+    this.snapshot = snapshot;
+  }
+
+  /// Freezes the uppermost layer of the job's run, if the server writes to it. The caller holds no
+  /// lock of the family.
+  ///
+  /// @throws JobWaitException if that fails, and the job has nothing else to merge
+  void freeze(JobRun job) throws IOException {
+    deleteOwnSnapshot(job);
+    for (Run run : runs(job)) {
+      if (run.top().role() == NodeRole.ACTIVE && !StayingLayers.isFrozenFor(job, run)) {
+        try {
+          freeze(job, run);
+        } catch (RefusedException _) {
+          // The disk takes no snapshot. The claim of its layers names the reason for the wait.
+        } catch (VarveException | JobWaitException e) {
+          if (run.gone().size() == 1) {
+            throw new JobWaitException(Problems.reason(e));
+          }
+        }
+      }
+    }
+  }
+
+  private List<Run> runs(JobRun job) {
+    return context.read(tx -> JobLayers.of(tx, job.row()));
+  }
+
+  private void freeze(JobRun job, Run run) throws IOException {
+    DiskRow disk = context.read(tx -> tx.disk(run.top().disk())).orElse(null);
+    try (Runner server = server(job.site(), run.top())) {
+      if (server == null || disk == null) {
+        return;
+      }
+    }
+    requireRoom(job.site(), run);
+    verbs.onDisk(
+        DiskAddress.disk(job.site().row().name(), disk.name()),
+        found -> {
+          // Another verb may have had the lock first.
+          if (runs(job).contains(run) && found.disk().activeLayer().equals(run.top().id())) {
+            takeAndDelete(job, found, run.top());
+          }
+          return true;
+        });
+  }
+
+  private @Nullable Runner server(PoolSite site, LayerRow active) throws IOException {
+    return runners.serverOf(site.file(active));
+  }
+
+  /// In a new layer each write of the client takes new room. That pays only if the merge can run.
+  private void requireRoom(PoolSite site, Run run) {
+    Room.requireForLayer(context, site);
+    try (OpenRun open = OpenRun.look(site, run)) {
+      new MergeRoom(context, site).require("the merge", open.merge().cost(0));
+    } catch (IOException _) {
+      // The index may be torn beside its writer. The merge looks again once the layer is frozen.
+    }
+  }
+
+  private void takeAndDelete(JobRun job, Resolver.Found found, LayerRow active) throws IOException {
+    Policy.require(context, found.site(), Verb.STORAGE_SNAPSHOT);
+    String name =
+        AutomaticNames.forJob(
+            job.row().id(),
+            context.config().clock().instant(),
+            each -> context.read(tx -> tx.snapshot(found.disk().id(), each)).isPresent());
+    try (Runner server = server(found.site(), active)) {
+      if (server == null) {
+        return;
+      }
+      snapshot.take(server, found, name);
+    }
+    job.step("frozen");
+    delete(job, active.id());
+  }
+
+  /// Deletes the snapshot that a killed run of this job has left. The caller holds no lock of the
+  /// family.
+  void deleteOwnSnapshot(JobRun job) throws IOException {
+    for (Run run : runs(job)) {
+      UUID top = run.top().id();
+      if (ownSnapshot(job, top).isPresent()) {
+        job.alone(() -> delete(job, top));
+      }
+    }
+  }
+
+  private Optional<SnapshotRow> ownSnapshot(JobRun job, UUID layer) {
+    return context
+        .read(tx -> TakenSnapshot.unneeded(tx, layer))
+        .filter(row -> AutomaticNames.isForJob(row.name(), job.row().id()));
+  }
+
+  /// The job notes the layer first, so that the delete queues no second job for it.
+  private boolean delete(JobRun job, UUID layer) throws IOException {
+    SnapshotRow row = ownSnapshot(job, layer).orElse(null);
+    if (row == null) {
+      return false;
+    }
+    job.requireNoWaitingClient();
+    StayingLayers.noteFrozen(job, layer);
+    reaper.delete(job.site(), job.row().family(), List.of(row), List.of(row.name()));
+    return true;
+  }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.merge;
+
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.JobRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.job.EndedJobs;
+import io.varve.engine.internal.job.JobRun;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Run;
+import io.varve.engine.model.NodeRole;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/// The retired layer that a merge leaves beneath a client of the server ([ServedMerge]).
+///
+/// A job for that layer would freeze the next one, and so on for ever. So the job that leaves it
+/// notes it in its row, and [MergeQueue] queues none. The note goes when a merge needs no new
+/// layer: the client has left, or the disk has another snapshot.
+public final class StayingLayers {
+  /// Among the arguments of a job: the layer that it has frozen last.
+  private static final String FROZEN = "frozen";
+
+  private final Context context;
+  private final MergeQueue queue;
+
+  public StayingLayers(Context context, MergeQueue queue) {
+    this.context = context;
+    this.queue = queue;
+  }
+
+  /// The job merges this layer too from now on.
+  static void noteFrozen(JobRun job, UUID layer) {
+    Set<UUID> layers = MergeQueue.layers(job.args());
+    layers.add(layer);
+    job.save(MergeQueue.withLayers(job.args(), layers).with(FROZEN, layer));
+  }
+
+  /// True if the job has put the uppermost layer of this run on top.
+  static boolean isFrozenFor(JobRun job, Run run) {
+    return run.gone().getFirst().id().equals(job.args().idOrNull(FROZEN));
+  }
+
+  /// Gives the run up, if only the layer that the job has frozen is left of it. Under the family's
+  /// lock: the next delete must not count on this job, which is about to end.
+  static boolean leave(JobRun job, Run run) {
+    if (!isOneBeneathDisk(run) || !isFrozenFor(job, run)) {
+      return false;
+    }
+    UUID layer = run.gone().getFirst().id();
+    Set<UUID> layers = MergeQueue.layers(job.args());
+    layers.remove(layer);
+    job.save(MergeQueue.withLayers(job.args(), layers).with(EndedJobs.STAYS, layer));
+    return true;
+  }
+
+  private static boolean isOneBeneathDisk(Run run) {
+    return run.top().role() == NodeRole.ACTIVE && run.gone().size() == 1;
+  }
+
+  /// The runs that these jobs have given up.
+  static Predicate<Run> leftBy(List<JobRow> jobs) {
+    Set<UUID> layers =
+        jobs.stream().map(EndedJobs::staying).filter(Objects::nonNull).collect(Collectors.toSet());
+    return run -> isOneBeneathDisk(run) && layers.contains(run.gone().getFirst().id());
+  }
+
+  /// Queues the merges that need no new layer any more.
+  ///
+  /// @param free true for a layer on a staying one, if a job may merge with it now
+  public void queue(Predicate<LayerRow> free) {
+    for (JobRow job : context.read(tx -> tx.jobs())) {
+      UUID layer = job.state().ended() ? EndedJobs.staying(job) : null;
+      try {
+        if (layer != null && context.read(tx -> tx.children(layer)).stream().anyMatch(free)) {
+          context.write(tx -> queue(tx, job));
+        }
+      } catch (VarveException _) {
+        // The pool is away, or this user may not write to it. The note stays for the next call.
+      }
+    }
+  }
+
+  private void queue(CatalogTx tx, JobRow job) {
+    tx.update(job.withArgs(Args.decode(job.args()).with(EndedJobs.STAYS, "").encode()));
+    Family tree = Family.of(tx.layersOfFamily(job.family()));
+    queue.ensure(tx, job.pool(), job.family(), tree, Map.of(), false);
+  }
+}
