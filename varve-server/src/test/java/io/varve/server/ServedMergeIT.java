@@ -289,6 +289,13 @@ class ServedMergeIT {
     requireAllMerged();
   }
 
+  /// The kill frees the layer that the client wrote to, and the job gets it.
+  @Test
+  void aKillRightBeforeAJobTakesItsLayersLeavesThemAlone() throws Exception {
+    killAt("claim");
+    assertThat(layers()).hasSize(3);
+  }
+
   /// Kills the server at a step of a merge that another program runs.
   private void killAt(String moment) throws Exception {
     String job = mergeOfAProcess();

@@ -3,6 +3,7 @@ package io.varve.engine.internal.job;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.catalog.JobRow;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Context;
@@ -14,6 +15,7 @@ import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
+import io.varve.engine.model.NodeRole;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.time.LocalTime;
@@ -96,6 +98,17 @@ public final class JobRun {
   public void requireNoWaitingClient() throws IOException {
     try {
       waiting.requireNoneOf(row.family());
+    } catch (BusyException e) {
+      throw JobWaitException.forServer(Problems.reason(e));
+    }
+  }
+
+  /// The same for a layer that the job has just locked: the kill may have freed that very lock.
+  public void requireNoWaitingClient(LayerRow locked) throws IOException {
+    try {
+      if (locked.role() == NodeRole.ACTIVE) {
+        waiting.requireNoneOfLocked(locked.disk());
+      }
     } catch (BusyException e) {
       throw JobWaitException.forServer(Problems.reason(e));
     }

@@ -93,6 +93,7 @@ public final class MergeJob implements JobKind {
           Served.by(
               claimed.get(),
               run -> {
+                job.requireNoWaitingClient(run.top());
                 Work work = begin(job, run);
                 long end = move(job, run, work);
                 job.step("commit");

@@ -49,12 +49,31 @@ public final class WaitingClients {
         if (!runners.serverIsGone()) {
           return;
         }
-        throw new BusyException(
-            ProblemCode.BUSY,
-            "varve serve was killed, and a VM waits for it to come back with this disk",
-            "Start it, then try again: varve serve.");
+        throw killed();
       }
     }
+  }
+
+  /// For a caller that has locked the active layer of the disk. No server writes to that layer
+  /// then, so its notes are those of a killed one. That holds also while its socket is still open.
+  ///
+  /// @throws BusyException if writes of a client are still to be put back into this disk
+  public void requireNoneOfLocked(UUID disk) throws IOException {
+    Path socket = runners.book().server().socket();
+    if (note(socket, disk).size() > 1) {
+      // Returns once the server has closed a disk that its last client has just left.
+      runners.server();
+      if (note(socket, disk).size() > 1) {
+        throw killed();
+      }
+    }
+  }
+
+  private static BusyException killed() {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "varve serve was killed, and a VM waits for it to come back with this disk",
+        "Start it, then try again: varve serve.");
   }
 
   /// For a verb that gives disks another content or size, or takes them away.
