@@ -109,7 +109,9 @@ public final class DiskServer implements Closeable {
     }
     putBackElsewhere(varve, host.announced(), options);
     ClientNotes clients = new ClientNotes(options.folder(), options.home());
-    new LeftWrites(varve, clients, options.log()).putBack();
+    if (new LeftWrites(varve, clients, options.log()).putBack()) {
+      clients.deleteCopies();
+    }
     GuestHost guests = GuestHost.of(varve);
     GuestResets resets = new GuestResets(options.folder());
     ServedDisks served = new ServedDisks(varve, offers, clients, resets, disks);

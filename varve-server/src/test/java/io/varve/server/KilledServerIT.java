@@ -91,8 +91,10 @@ class KilledServerIT {
       client.run("write -P 1 0 64k");
       first.kill();
       // A VM that is started hours later.
-      Thread.sleep(2000);
-      bed.verbs.data().write(at("a"), 0, new java.io.ByteArrayInputStream(new byte[] {5}), 1);
+      Thread.sleep(1000);
+      try (NbdShell vm = NbdShell.onFile(bed.verbs.disks().path(at("a")))) {
+        vm.run("write -P 5 0 512");
+      }
       try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
         assertThat(next.said).anyMatch(line -> line.contains("left out"));
       }

@@ -74,6 +74,7 @@ public record Parts(
     SnapshotViews snapshotViews,
     TakeSnapshot takeSnapshot,
     Runners runners,
+    WaitingClients waiting,
     TakeLiveSnapshot takeLive,
     RevertDisk revert,
     RevertLive revertLive,
@@ -106,15 +107,15 @@ public record Parts(
     JobRunner jobs) {
 
   public static Parts of(Context context) {
-    Journal journal = new Journal(context);
     Resolver resolver = new Resolver(context);
     Runners runners = new Runners(new VmBook(context.config().home(), resolver::idOf));
     WaitingClients waiting = new WaitingClients(context, runners);
+    Journal journal = new Journal(context, waiting::requireNone);
     JobRunner jobs = new JobRunner(context, journal, new ChainRefresh(context, runners), waiting);
     Definitions definitions = new Definitions(context, runners);
     Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners, waiting);
     OpenSessions sessions = new OpenSessions(context);
-    Sources sources = new Sources(context, sessions);
+    Sources sources = new Sources(context, sessions, waiting);
     LayerSpaces spaces = new LayerSpaces(context::now, context.config().home());
     DiskViews diskViews = new DiskViews(context, spaces);
     MergeQueue queue = new MergeQueue(context);
@@ -141,6 +142,7 @@ public record Parts(
             new SnapshotViews(context, spaces),
             takeSnapshot,
             runners,
+            waiting,
             new TakeLiveSnapshot(context, journal, takeSnapshot, runners),
             revert,
             new RevertLive(context, journal, revert, runners, later),

@@ -75,7 +75,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// The books of a pool are lost or damaged.
     BOOKS,
     /// A snapshot that a command took to read a disk in use, and did not delete.
-    LEFT_SNAPSHOT
+    LEFT_SNAPSHOT,
+    /// A disk that lacks unflushed writes of its VM until `varve serve` has put them back.
+    AWAITS_SERVER
   }
 
   /// How many are left that [DoctorSpec#fix()] would mend.

@@ -21,6 +21,10 @@ public interface DiskHost {
   /// line all that was written is in the disk, and a VM may come back to it.
   String CLIENTS = ".about";
 
+  /// A second file of that disk, if the next server has failed to put it in order. Verbs leave the
+  /// disk alone then, although a server runs.
+  String OWED = ".owed";
+
   /// Of an engine that [Varve#open] made.
   static DiskHost of(Varve engine) {
     return ((Engine) engine).host();

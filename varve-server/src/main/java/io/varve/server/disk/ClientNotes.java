@@ -35,6 +35,11 @@ public final class ClientNotes {
     this.copies = new CopyPlaces(folder, home);
   }
 
+  /// See [CopyPlaces#deleteAll].
+  public void deleteCopies() throws IOException {
+    copies.deleteAll();
+  }
+
   CopyPlaces copies() {
     return copies;
   }

@@ -55,6 +55,16 @@ record CopyPlaces(Path sockets, Path home) {
     return folder.toFile().getUsableSpace();
   }
 
+  /// Deletes the copies that a failure of the host has left in the home. Called when no disk has
+  /// writes to be put back.
+  void deleteAll() throws IOException {
+    try (var left = Files.newDirectoryStream(home, "*" + COPIED + "{," + PART + "}")) {
+      for (Path copy : left) {
+        Files.deleteIfExists(copy);
+      }
+    }
+  }
+
   /// A copy that outlived its notes would be put back after the next kill, over newer data.
   void delete(String key) throws IOException {
     for (Path copy : copies(key)) {

@@ -23,6 +23,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -68,28 +69,65 @@ public final class LeftWrites {
 
   /// Before any client comes. False if something could not be put back.
   public boolean putBack() throws IOException {
-    boolean all = true;
-    for (String key : clients.keys()) {
-      List<String> lines = Files.readAllLines(clients.about(key));
-      DiskHost.Known disk = DiskHost.of(varve).find(key);
+    // All are judged first. Opening one disk may finish a snapshot of another, and touch its layer.
+    Set<String> untouched = new HashSet<>();
+    List<String> keys = clients.keys();
+    for (String key : keys) {
+      Files.deleteIfExists(clients.file(key, DiskHost.OWED));
+    }
+    List<String> judged = each(keys, key -> judge(key, untouched));
+    List<String> done = each(judged, key -> putBack(key, untouched.contains(key)));
+    return done.size() == keys.size();
+  }
+
+  private interface Step {
+    void on(String key) throws IOException;
+  }
+
+  /// Returns the disks for which the step has worked.
+  private List<String> each(List<String> keys, Step step) throws IOException {
+    List<String> done = new ArrayList<>();
+    for (String key : keys) {
       try {
-        boolean waits = !lines.isEmpty() && lines.getFirst().equals(ClientNotes.boot());
-        if (waits && lines.size() > 1) {
-          if (disk == null) {
-            throw new IOException("no pool that can be read has the disk");
-          }
-          putBack(disk, key, Noted.read(lines));
-        }
-        forget(key, waits);
+        step.on(key);
+        done.add(key);
       } catch (IOException | RuntimeException e) {
-        all = false;
-        // The notes stay, and keep the disk from clients: the next start tries again.
+        // The notes stay, and keep the disk from clients and verbs: the next start tries again.
+        Files.write(clients.file(key, DiskHost.OWED), new byte[0]);
         log.accept(
             "%s: what clients had written cannot be put back: %s"
-                .formatted(name(disk, key), e.getMessage()));
+                .formatted(name(DiskHost.of(varve).find(key), key), e.getMessage()));
       }
     }
-    return all;
+    return done;
+  }
+
+  /// The lines of a disk's text file; none where the host has been restarted since.
+  private List<String> lines(String key) throws IOException {
+    List<String> lines = Files.readAllLines(clients.about(key));
+    return !lines.isEmpty() && lines.getFirst().equals(ClientNotes.boot()) ? lines : List.of();
+  }
+
+  private void judge(String key, Set<String> untouched) throws IOException {
+    List<String> lines = lines(key);
+    if (lines.size() > 1 && clients.copies().find(key) == null) {
+      long alive = NoteFile.lastAlive(clients.file(key, NOTES));
+      if (Noted.read(lines).isUntouchedSince(alive + ALIVE_MILLIS)) {
+        untouched.add(key);
+      }
+    }
+  }
+
+  private void putBack(String key, boolean untouched) throws IOException {
+    List<String> lines = lines(key);
+    if (lines.size() > 1) {
+      DiskHost.Known disk = DiskHost.of(varve).find(key);
+      if (disk == null) {
+        throw new IOException("no pool that can be read has the disk");
+      }
+      putBack(disk, Noted.read(lines), untouched);
+    }
+    forget(key, !lines.isEmpty());
   }
 
   private static String name(DiskHost.@Nullable Known disk, String key) {
@@ -134,28 +172,30 @@ public final class LeftWrites {
     }
   }
 
-  private void putBack(DiskHost.Known disk, String key, Noted noted) throws IOException {
+  private void putBack(DiskHost.Known disk, Noted noted, boolean untouched) throws IOException {
+    String key = disk.key();
     Path copied = clients.copies().find(key);
     List<Note> changes = List.of();
-    boolean untouched = true;
     if (copied == null) {
-      NoteFile.Left left = NoteFile.read(clients.file(key, NOTES));
-      changes = left.notes().stream().filter(each -> each.layer() >= noted.from).toList();
+      changes =
+          NoteFile.read(clients.file(key, NOTES)).stream()
+              .filter(each -> each.layer() >= noted.from)
+              .toList();
       if (changes.isEmpty()) {
         return;
       }
-      // Before the disk is opened, which may change the files.
-      untouched = noted.isUntouchedSince(left.lastAlive() + ALIVE_MILLIS);
+      // Before the disk is opened, which may touch the layers.
+      long bytes = untouched ? changes.stream().mapToLong(LeftWrites::bytes).sum() : 0;
+      copied = clients.copies().choose(key, bytes);
     }
     try (HeldDisk held = open(disk)) {
-      if (copied == null) {
+      if (!changes.isEmpty()) {
         if (!untouched || !isTheSame(held, noted.layers.getLast())) {
           log.accept(
               "%s was changed since its server was killed: left out %s that no client had flushed"
                   .formatted(disk.address(), Count.of(changes.size(), "write")));
           return;
         }
-        copied = clients.copies().choose(key, changes.stream().mapToLong(LeftWrites::bytes).sum());
         copy(changes, noted.layers, copied);
       }
       long writes = write(copied, held.chain());

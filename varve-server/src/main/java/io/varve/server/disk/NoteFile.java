@@ -71,11 +71,6 @@ final class NoteFile implements Closeable {
   /// @param layer number of the layer
   record Note(long offset, long length, long host, int layer) {}
 
-  /// What a killed process has left.
-  ///
-  /// @param notes in the order in which they were made
-  record Left(List<Note> notes, long lastAlive) {}
-
   private NoteFile(FileStorage file, long mostBytes) throws IOException {
     this.file = file;
     this.mostBytes = mostBytes;
@@ -211,8 +206,18 @@ final class NoteFile implements Closeable {
     }
   }
 
-  /// Reads the file of another process, whose halves may have another length.
-  static Left read(Path path) throws IOException {
+  /// When the process that has left this file was last known to live, milliseconds.
+  static long lastAlive(Path path) throws IOException {
+    try (FileStorage file = FileStorage.open(path, FileAccess.READ_ONLY, LockMode.NONE)) {
+      ByteBuffer millis = ByteBuffer.allocate(Long.BYTES);
+      file.read(ALIVE, millis);
+      return millis.getLong(0);
+    }
+  }
+
+  /// Reads the notes of another process, in the order in which it made them. Its halves may have
+  /// another length.
+  static List<Note> read(Path path) throws IOException {
     try (FileStorage file = FileStorage.open(path, FileAccess.READ_ONLY, LockMode.NONE)) {
       long size = file.size();
       if (size <= HEAD || size > SIZE || (size - HEAD) % (2 * NOTE) != 0) {
@@ -226,7 +231,7 @@ final class NoteFile implements Closeable {
       for (int half : new int[] {older, 1 - older}) {
         read(file, at(room, half, 0), at(room, half, room), head.getLong(8 * half), notes);
       }
-      return new Left(notes, head.getLong(ALIVE));
+      return notes;
     }
   }
 

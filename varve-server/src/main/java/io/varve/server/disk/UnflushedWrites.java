@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.serve.DiskHost;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
@@ -80,6 +81,7 @@ final class UnflushedWrites implements Closeable {
               + " of varve serve, and start it anew");
     }
     clients.copies().delete(key);
+    Files.deleteIfExists(clients.file(key, DiskHost.OWED));
     // Both halves of the notes fit into half of the room.
     this.notes = NoteFile.create(file, Math.max(LEAST_BYTES, clients.copies().room() / 4));
     try {

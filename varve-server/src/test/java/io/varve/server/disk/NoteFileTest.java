@@ -55,7 +55,7 @@ class NoteFileTest {
           durable = Math.max(durable, ended.covers);
         }
 
-        List<Note> left = NoteFile.read(file).notes();
+        List<Note> left = NoteFile.read(file);
 
         assertThat(left.size()).isGreaterThanOrEqualTo(made.size() - durable);
         assertThat(left).isEqualTo(made.subList(made.size() - left.size(), made.size()));
@@ -107,7 +107,7 @@ class NoteFileTest {
         for (int i = 0; i < 50_000; i++) {
           notes.add(new Note(i, 512, -1, round), notes.turns());
         }
-        assertThat(NoteFile.read(folder.resolve("notes")).notes()).hasSize(50_000);
+        assertThat(NoteFile.read(folder.resolve("notes"))).hasSize(50_000);
         assertThat(allocated()).isGreaterThan(2 << 20);
 
         notes.flushed(notes.turn());
@@ -136,8 +136,10 @@ class NoteFileTest {
     bytes.position(64).putLong(3).putLong(10).putLong(11).putLong(12).putInt(1);
     bytes.position(64 + half + 48).putLong(2).putLong(20).putLong(21).putLong(-1).putInt(0);
 
-    assertThat(NoteFile.read(Files.write(folder.resolve("notes"), bytes.array())))
-        .isEqualTo(
-            new NoteFile.Left(List.of(new Note(20, 21, -1, 0), new Note(10, 11, 12, 1)), 99));
+    Path file = Files.write(folder.resolve("notes"), bytes.array());
+
+    assertThat(NoteFile.read(file))
+        .containsExactly(new Note(20, 21, -1, 0), new Note(10, 11, 12, 1));
+    assertThat(NoteFile.lastAlive(file)).isEqualTo(99);
   }
 }

@@ -154,7 +154,7 @@ class UnflushedWritesTest {
   }
 
   private List<NoteFile.Note> noted() throws IOException {
-    return NoteFile.read(folder.resolve("key" + LeftWrites.NOTES)).notes();
+    return NoteFile.read(folder.resolve("key" + LeftWrites.NOTES));
   }
 
   private static void write(Chain chain, UnflushedWrites writes) throws IOException {

@@ -235,6 +235,7 @@ public final class JobRunner {
     JobKind kind = kinds.get(run.row().kind());
     try {
       if (kind != null) {
+        run.requireNoWaitingClient();
         kind.cancelled(run);
       }
     } catch (IOException | RuntimeException _) {

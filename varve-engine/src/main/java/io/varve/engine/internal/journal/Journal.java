@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The journal of verbs under way, and what mends what they left.
@@ -30,9 +31,18 @@ public final class Journal {
   private final Context context;
   private final Map<String, JournaledVerb> verbs = new HashMap<>();
   private final OwnIntents own;
+  private final Guard guard;
 
-  public Journal(Context context) {
+  /// Keeps recovery off disks whose files have to stay as they are for now.
+  @FunctionalInterface
+  public interface Guard {
+    /// @throws BusyException if one of them is such a disk
+    void require(List<UUID> disks) throws IOException;
+  }
+
+  public Journal(Context context, Guard guard) {
     this.context = context;
+    this.guard = guard;
     this.own = new OwnIntents(context.config().home());
   }
 
@@ -278,6 +288,7 @@ public final class Journal {
       if (verb.waitsForItsOwn() && !isMeant(row)) {
         return;
       }
+      guard.require(Stream.ofNullable(Args.decode(row.args()).idOrNull("disk")).toList());
       verb.recover(site, trusted(site, verb, row), true);
     } catch (IllegalStateException | IllegalArgumentException e) {
       throw new DamagedException(

@@ -12,6 +12,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
@@ -85,7 +86,7 @@ final class DiskHostImpl implements DiskHost {
 
   @Override
   public HeldDisk open(DiskAddress source) {
-    HeldDiskImpl disk = openBesideJobs(source);
+    HeldDiskImpl disk = WaitingClients.asServer(() -> openBesideJobs(source));
     UUID unmapped = disk.opened().unmapped();
     if (unmapped != null) {
       // The next one to open it need not walk.

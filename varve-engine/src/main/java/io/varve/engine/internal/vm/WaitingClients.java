@@ -13,16 +13,20 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// A VM goes on with its disk when Varve's own server is back, and takes it for the one that it
 /// knows. [DiskHost#CLIENTS] tells of such disks.
 ///
 /// After a kill the next server puts back what was written and not flushed, out of the layers as
-/// they were. So verbs and jobs leave the disk alone until then. After an orderly stop all is in
-/// the disk: verbs take it, but for those that a guest would not survive.
+/// they were. So verbs, jobs and recovery leave the disk alone until then. Readers do as well: they
+/// would miss those writes. After an orderly stop all is in the disk: verbs take it, but for those
+/// that a guest would not survive.
 public final class WaitingClients {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
+
+  private static final ScopedValue<Boolean> AS_SERVER = ScopedValue.newInstance();
 
   private final Context context;
   private final Runners runners;
@@ -44,14 +48,31 @@ public final class WaitingClients {
   /// @throws BusyException if clients of a killed server wait for one of these disks
   public void requireNone(List<UUID> disks) throws IOException {
     Path socket = runners.book().server().socket();
+    boolean lives = AS_SERVER.isBound();
     for (UUID disk : disks) {
-      if (note(socket, disk).size() > 1) {
-        if (!runners.serverIsGone()) {
-          return;
+      if (socket != null && note(socket, disk).size() > 1) {
+        if (Files.exists(socket.resolveSibling(disk + DiskHost.OWED))) {
+          throw owed(socket.resolveSibling(disk + DiskHost.CLIENTS));
         }
-        throw killed();
+        if (!lives && runners.serverIsGone()) {
+          throw killed();
+        }
+        lives = true;
       }
     }
+  }
+
+  /// Runs a call of the server itself. It opens disks before it listens, to put writes back.
+  public static <T> T asServer(Supplier<T> call) {
+    return ScopedValue.where(AS_SERVER, true).call(call::get);
+  }
+
+  private static BusyException owed(Path note) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "varve serve could not put back what a VM had written to this disk before a kill",
+        "Mend what its log names, then start it again. To give these writes up, end the VM and"
+            + " delete %s.".formatted(note));
   }
 
   /// For a caller that has locked the active layer of the disk. No server writes to that layer
