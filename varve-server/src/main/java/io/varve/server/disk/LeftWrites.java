@@ -8,24 +8,15 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
-import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
 import io.varve.server.disk.NoteFile.Note;
-import java.io.EOFException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -50,11 +41,6 @@ public final class LeftWrites {
 
   /// Each waits five seconds for a lock.
   private static final int MOST_ATTEMPTS = 6;
-
-  private static final int PIECE = 1 << 20;
-
-  /// Before each change in the copy: its offset, its length, and whether data follows.
-  private static final int HEAD = 3 * Long.BYTES;
 
   private final Varve varve;
   private final ClientNotes clients;
@@ -185,7 +171,7 @@ public final class LeftWrites {
         return;
       }
       // Before the disk is opened, which may touch the layers.
-      long bytes = untouched ? changes.stream().mapToLong(LeftWrites::bytes).sum() : 0;
+      long bytes = untouched ? LeftCopy.bytes(changes) : 0;
       copied = clients.copies().choose(key, bytes);
     }
     try (HeldDisk held = open(disk)) {
@@ -196,9 +182,9 @@ public final class LeftWrites {
                   .formatted(disk.address(), Count.of(changes.size(), "write")));
           return;
         }
-        copy(changes, noted.layers, copied);
+        LeftCopy.make(changes, noted.layers, copied);
       }
-      long writes = write(copied, held.chain());
+      long writes = LeftCopy.writeInto(copied, held.chain());
       held.chain().flush();
       log.accept(
           "%s: put back %s that its clients had not flushed"
@@ -243,87 +229,5 @@ public final class LeftWrites {
       at = extent.end();
     }
     return true;
-  }
-
-  /// What a change takes in the copy.
-  private static long bytes(Note change) {
-    return HEAD + (change.host() < 0 ? 0 : change.length());
-  }
-
-  private static void copy(List<Note> changes, List<Path> layers, Path copied) throws IOException {
-    Path whole = CopyPlaces.part(copied);
-    Map<Integer, FileChannel> files = new HashMap<>();
-    try (FileChannel to =
-        FileChannel.open(
-            whole,
-            Set.of(
-                StandardOpenOption.WRITE,
-                StandardOpenOption.CREATE,
-                StandardOpenOption.TRUNCATE_EXISTING),
-            // It holds what guests have written.
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
-      for (Note each : changes) {
-        ByteBuffer head = ByteBuffer.allocate(HEAD);
-        head.putLong(each.offset()).putLong(each.length()).putLong(each.host() < 0 ? 0 : 1).flip();
-        to.write(head);
-        if (each.host() >= 0) {
-          FileChannel from = files.get(each.layer());
-          if (from == null) {
-            from = FileChannel.open(layers.get(each.layer()), StandardOpenOption.READ);
-            files.put(each.layer(), from);
-          }
-          copy(from, each.host(), each.length(), to);
-        }
-      }
-    } finally {
-      for (FileChannel each : files.values()) {
-        each.close();
-      }
-    }
-    Files.move(whole, copied, StandardCopyOption.ATOMIC_MOVE);
-  }
-
-  private static void copy(FileChannel from, long at, long length, FileChannel to)
-      throws IOException {
-    for (long done = 0; done < length; ) {
-      long moved = from.transferTo(at + done, length - done, to);
-      if (moved <= 0) {
-        throw new EOFException("a layer ends before " + (at + length));
-      }
-      done += moved;
-    }
-  }
-
-  private static long write(Path copied, Chain disk) throws IOException {
-    long writes = 0;
-    try (FileChannel from = FileChannel.open(copied, StandardOpenOption.READ)) {
-      ByteBuffer head = ByteBuffer.allocate(HEAD);
-      ByteBuffer piece = ByteBuffer.allocateDirect(PIECE);
-      while (from.position() < from.size()) {
-        fill(from, head.clear());
-        long offset = head.getLong();
-        long length = head.getLong();
-        if (head.getLong() == 0) {
-          disk.zero(GuestOffset.of(offset), length, ZeroMode.UNMAP);
-        } else {
-          for (long done = 0; done < length; done += piece.limit()) {
-            piece.clear().limit((int) Math.min(PIECE, length - done));
-            fill(from, piece);
-            disk.write(GuestOffset.of(offset + done), piece);
-          }
-        }
-        writes++;
-      }
-    }
-    return writes;
-  }
-
-  private static void fill(FileChannel from, ByteBuffer to) throws IOException {
-    while (to.hasRemaining()) {
-      if (from.read(to) < 0) {
-        throw new EOFException("the copy ends early");
-      }
-    }
-    to.flip();
   }
 }
