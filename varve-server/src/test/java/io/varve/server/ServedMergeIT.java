@@ -3,10 +3,14 @@ package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -240,8 +244,8 @@ class ServedMergeIT {
     }
   }
 
-  /// Leaves a paused merge, and a server that can be killed.
-  private String mergeOfAProcess() throws IOException {
+  /// Leaves a paused merge, and no server.
+  private String pausedMerge() throws IOException {
     try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
       write(client, "-P 1 0 4M");
       snapshot("a");
@@ -250,6 +254,12 @@ class ServedMergeIT {
     bed.end();
     String job = delete("a");
     bed.verbs.jobs().pause(job);
+    return job;
+  }
+
+  /// Leaves a paused merge, and a server that can be killed.
+  private String mergeOfAProcess() throws IOException {
+    String job = pausedMerge();
     process = new ServerProcess(bed.home, bed.sockets);
     return job;
   }
@@ -302,12 +312,65 @@ class ServedMergeIT {
     try (NbdShell client = new NbdShell(bed.uri("p/a"));
         Varve other = bed.engine((_, step) -> killIf(step.equals(moment), client))) {
       write(client, "-P 2 512k 1M");
-      // The server keeps to the hours of a job, and a run by name does not.
-      int hour = LocalTime.now(ZoneId.systemDefault()).plusHours(12).getHour();
-      bed.verbs.jobs().setWindow(job, JobWindow.parse("%02d:00-%02d:30".formatted(hour, hour)));
-      bed.verbs.jobs().resume(job);
+      resumeForRunsByName(job);
       assertThat(other.jobs().run(job).reason()).contains("was killed");
       bed.verbs.jobs().setWindow(job, null);
+    }
+  }
+
+  /// The server keeps to the hours of a job, and a run by name does not.
+  private void resumeForRunsByName(String job) {
+    int hour = LocalTime.now(ZoneId.systemDefault()).plusHours(12).getHour();
+    bed.verbs.jobs().setWindow(job, JobWindow.parse("%02d:00-%02d:30".formatted(hour, hour)));
+    bed.verbs.jobs().resume(job);
+  }
+
+  @Test
+  void aJobThatDiesInsideItsOwnSnapshotDeletesItInItsNextRun() throws Exception {
+    String job = pausedMerge();
+    try (DiskServer _ = bed.serving();
+        NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      write(client, "-P 2 512k 1M");
+      dieAt("seal", job);
+      assertThat(bed.verbs.jobs().run(job).state()).isEqualTo(JobState.DONE);
+      assertThat(bed.verbs.snapshots().list(at("a"))).isEmpty();
+      assertThat(depth("a")).isEqualTo(2);
+      requireWritten(bed.uri("p/a"), "raw");
+    }
+  }
+
+  @Test
+  void theDoctorReportsTheSnapshotOfAJobOnceThatHasEnded() throws Exception {
+    String job = pausedMerge();
+    try (DiskServer _ = bed.serving();
+        NbdShell _ = new NbdShell(bed.uri("p/a"))) {
+      dieAt("frozen", job);
+      assertThat(leftSnapshots()).isEmpty();
+      String left = "a@" + bed.verbs.snapshots().list(at("a")).getFirst().name();
+      bed.verbs.snapshots().hold(at(left), "test", "kept");
+      bed.verbs.jobs().cancel(job);
+      bed.verbs.snapshots().release(at(left));
+      assertThat(leftSnapshots()).singleElement().asString().contains("delete p/" + left);
+    }
+  }
+
+  private List<String> leftSnapshots() {
+    return bed.verbs.upkeep().doctor("p", DoctorSpec.LOOK).ailments().stream()
+        .filter(each -> each.kind() == DoctorReport.Kind.LEFT_SNAPSHOT)
+        .map(DoctorReport.Ailment::cure)
+        .toList();
+  }
+
+  private void dieAt(String moment, String job) {
+    resumeForRunsByName(job);
+    StepHook death =
+        (_, step) -> {
+          if (step.equals(moment)) {
+            throw new InternalError("dead");
+          }
+        };
+    try (Varve other = bed.engine(death)) {
+      assertThatThrownBy(() -> other.jobs().run(job)).isInstanceOf(InternalError.class);
     }
   }
 

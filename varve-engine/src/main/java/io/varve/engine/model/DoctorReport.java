@@ -74,7 +74,8 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     FROZEN_WRITTEN,
     /// The books of a pool are lost or damaged.
     BOOKS,
-    /// A snapshot that a command took to read a disk in use, and did not delete.
+    /// A snapshot that a command took to read a disk in use, or a job for a merge, and did not
+    /// delete.
     LEFT_SNAPSHOT,
     /// A disk that lacks unflushed writes of its VM until `varve serve` has put them back.
     AWAITS_SERVER

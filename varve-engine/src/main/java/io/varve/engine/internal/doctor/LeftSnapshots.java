@@ -12,17 +12,20 @@ import io.varve.engine.model.DoctorReport;
 import java.io.IOException;
 import java.util.List;
 
-/// Finds snapshots that a killed command took to read a disk in use. None is deleted: after a
-/// rescan only the name tells them from those of a user.
+/// Finds snapshots that a killed command took to read a disk in use, or a job to merge its layer.
+/// None is deleted: after a rescan only the name tells them from those of a user.
 final class LeftSnapshots {
   private LeftSnapshots() {}
 
   /// Under the pool's lock.
   static void look(Context context, PoolSite site, Ailments found) throws IOException {
-    for (SnapshotRow row : context.read(tx -> takenToRead(tx, site))) {
+    for (SnapshotRow row : context.read(tx -> unneeded(tx, site))) {
       DiskRow disk = context.read(tx -> tx.disk(row.disk())).orElse(null);
-      if (disk != null && !context.locks().isTaken(site, row.id())) {
-        String name = site.row().name() + "/" + disk.name() + "@" + row.name();
+      if (disk == null) {
+        continue;
+      }
+      String name = site.row().name() + "/" + disk.name() + "@" + row.name();
+      if (AutomaticNames.isForReading(row.name()) && !context.locks().isTaken(site, row.id())) {
         found.report(
             DoctorReport.Kind.LEFT_SNAPSHOT,
             null,
@@ -31,14 +34,25 @@ final class LeftSnapshots {
                 + " that, and the snapshot: varve snapshot delete "
                 + name
                 + ".");
+      } else if (AutomaticNames.isForJob(row.name()) && !context.read(tx -> hasJob(tx, row))) {
+        found.report(
+            DoctorReport.Kind.LEFT_SNAPSHOT,
+            null,
+            "a job took snapshot '" + name + "' for a merge, and did not delete it",
+            "Delete it: varve snapshot delete " + name + ".");
       }
     }
   }
 
-  private static List<SnapshotRow> takenToRead(CatalogTx tx, PoolSite site) {
+  /// A job that has not ended deletes its snapshot in its next run.
+  private static boolean hasJob(CatalogTx tx, SnapshotRow row) {
+    return tx.jobs().stream()
+        .anyMatch(job -> !job.state().ended() && AutomaticNames.isForJob(row.name(), job.id()));
+  }
+
+  private static List<SnapshotRow> unneeded(CatalogTx tx, PoolSite site) {
     return tx.layersOfPool(site.row().id()).stream()
         .flatMap(layer -> TakenSnapshot.unneeded(tx, layer.id()).stream())
-        .filter(row -> AutomaticNames.isForReading(row.name()))
         .toList();
   }
 }

@@ -135,12 +135,27 @@ public final class ServedMerge {
   /// Deletes the snapshot that a killed run of this job has left. The caller holds no lock of the
   /// family.
   void deleteOwnSnapshot(JobRun job) throws IOException {
-    for (Run run : runs(job)) {
-      UUID top = run.top().id();
-      if (ownSnapshot(job, top).isPresent()) {
-        job.alone(() -> delete(job, top));
-      }
+    UUID family = job.row().family();
+    // A snapshot that was cut short has no row before its recovery.
+    boolean cutShort = !context.read(tx -> tx.intents(job.row().pool(), family)).isEmpty();
+    if (!cutShort && ownLayers(job).isEmpty()) {
+      return;
     }
+    job.requireNoWaitingClient();
+    job.alone(() -> {
+      for (UUID layer : ownLayers(job)) {
+        delete(job, layer);
+      }
+      return true;
+    });
+  }
+
+  /// The layers of the job's snapshots. They may lie in none of its runs.
+  private List<UUID> ownLayers(JobRun job) {
+    return context.read(tx -> tx.snapshotsOfFamily(job.row().family())).stream()
+        .filter(row -> AutomaticNames.isForJob(row.name(), job.row().id()))
+        .map(SnapshotRow::layer)
+        .toList();
   }
 
   private Optional<SnapshotRow> ownSnapshot(JobRun job, UUID layer) {
@@ -150,14 +165,13 @@ public final class ServedMerge {
   }
 
   /// The job notes the layer first, so that the delete queues no second job for it.
-  private boolean delete(JobRun job, UUID layer) throws IOException {
+  private void delete(JobRun job, UUID layer) throws IOException {
     SnapshotRow row = ownSnapshot(job, layer).orElse(null);
     if (row == null) {
-      return false;
+      return;
     }
     job.requireNoWaitingClient();
     StayingLayers.noteFrozen(job, layer);
     reaper.delete(job.site(), job.row().family(), List.of(row), List.of(row.name()));
-    return true;
   }
 }

@@ -44,6 +44,11 @@ public final class AutomaticNames {
     return free(stem(job), now, taken);
   }
 
+  /// True for a name as [#forJob] makes them for any job.
+  public static boolean isForJob(String name) {
+    return name.matches(READ + "-job-[0-9a-f]{8}-\\d{8}-\\d{6}(-\\d+)?");
+  }
+
   /// True for a name as [#forJob] makes them for this job.
   public static boolean isForJob(String name, UUID job) {
     return name.startsWith(stem(job) + "-");
