@@ -31,5 +31,6 @@ module io.varve.image {
   exports io.varve.image.words to
       io.varve.img,
       io.varve.engine,
+      io.varve.server,
       io.varve.cli;
 }

@@ -185,6 +185,10 @@ class ServedDiskIT {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
         NbdShell client = new NbdShell(bed.uri("p/a"))) {
       bed.server.places().offer("p");
+      assertThatThrownBy(() -> bed.server.places().detach("a", true))
+          .isInstanceOf(BusyException.class)
+          .hasMessageContaining("also served by: p")
+          .hasMessageContaining("varve detach p, then varve detach p/a --force");
       assertThat(bed.server.places().detach("a", false)).containsExactly("p");
       client.run("write -P 1 0 64k");
       assertThatThrownBy(() -> bed.server.places().detach("p", false))

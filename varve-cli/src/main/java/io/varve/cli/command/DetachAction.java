@@ -3,9 +3,11 @@ package io.varve.cli.command;
 
 import io.varve.engine.NotFoundException;
 import io.varve.engine.serve.DiskHost;
+import io.varve.image.words.ShellWord;
 import io.varve.server.client.RunningServer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -16,7 +18,10 @@ import picocli.CommandLine.Parameters;
     name = "detach",
     description = {
       "Takes a disk from the running server. The disk stays as it is, and VMs can open its file",
-      "again. One that has it open keeps it from going.",
+      "again. It is refused while a client would lose the disk.",
+      "",
+      "A disk stays served if its pool or a pattern is served too. A client keeps such a disk, and",
+      "--force is refused then: detach the pool or the pattern first.",
       "",
       "After --force a guest gets the disk again only if it is unchanged. After any change, a",
       "snapshot too, the server refuses that VM: end it and start it again.",
@@ -64,7 +69,9 @@ final class DetachAction extends Action {
       lines.add(line(defined));
     }
     session.answer(shape, lines);
-    if (force) {
+    if (!servedBy.isEmpty()) {
+      session.note(stillServed(servedBy));
+    } else if (force) {
       session.note("! after a change or a snapshot of the disk, its VM has to be started anew");
     }
   }
@@ -73,6 +80,13 @@ final class DetachAction extends Action {
     return "detached "
         + disk
         + (servedBy.isEmpty() ? "" : "; still served by: " + String.join(", ", servedBy));
+  }
+
+  private static String stillServed(List<String> servedBy) {
+    return "! clients keep the disk, and new ones get it. To end that: "
+        + servedBy.stream()
+            .map(word -> "varve detach " + ShellWord.of(word))
+            .collect(Collectors.joining(", "));
   }
 
   private String line(RunningServer.Defined defined) {

@@ -50,6 +50,11 @@ final class AttachBed implements AutoCloseable {
     server = DiskServer.start(varve, options, new InsideCommands(varve, terminal), verbs);
   }
 
+  /// As `varve serve WORD` does.
+  void offer(String word) throws IOException {
+    server.places().offer(word);
+  }
+
   void endServer() throws IOException {
     server.close();
   }

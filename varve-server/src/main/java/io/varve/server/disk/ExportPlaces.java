@@ -10,11 +10,13 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.serve.DiskHost;
+import io.varve.image.words.ShellWord;
 import io.varve.nbd.NbdServer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /// What is served, for people: they attach and detach disks, and are told where to find them.
 public final class ExportPlaces {
@@ -112,9 +114,14 @@ public final class ExportPlaces {
   /// @param word as it was attached: a disk, a snapshot, a pool or a pattern
   /// @param force takes disks from clients that have them; their requests fail, or wait for the
   ///   disk to come back unchanged
-  /// @return the words by which it is served all the same
+  /// @return the words by which it is served all the same; its clients keep it then
+  /// @throws BusyException if `force` names a disk that a client would keep
   public List<String> detach(String word, boolean force) throws IOException {
     String offered = offered(word);
+    List<String> others = otherWords(offered);
+    if (force && !others.isEmpty()) {
+      requireNoClient(offered, others);
+    }
     List<OpenDisk> lost =
         disks.openNow().stream()
             .filter(disk -> offers.wordsFor(disk.known().address()).equals(List.of(offered)))
@@ -127,9 +134,32 @@ public final class ExportPlaces {
     }
     offers.remove(offered);
     takeAll(lost);
+    return others;
+  }
+
+  /// The other words that serve this disk or snapshot; none for a pool or a pattern.
+  private List<String> otherWords(String offered) {
     return offered.indexOf('/') < 0 || Offers.isPattern(offered)
         ? List.of()
-        : offers.wordsFor(DiskAddress.parse(offered));
+        : offers.wordsFor(DiskAddress.parse(offered)).stream()
+            .filter(word -> !word.equals(offered))
+            .toList();
+  }
+
+  /// A client that lost such a disk would connect again at once.
+  private void requireNoClient(String disk, List<String> others) {
+    if (disks.openNow().stream().anyMatch(open -> open.known().address().toString().equals(disk))) {
+      String first =
+          others.stream()
+              .map(word -> "varve detach " + ShellWord.of(word))
+              .collect(Collectors.joining(", "));
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "a client would keep '%s', which is also served by: %s"
+              .formatted(disk, String.join(", ", others)),
+          "Shut its VM down. Or attach the other disks that are to stay, and type: %s, then varve detach %s --force."
+              .formatted(first, ShellWord.of(disk)));
+    }
   }
 
   /// Goes on after a failure: no offer is left by which the rest could be detached.

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// What `attach` and `detach` print where no guest runs.
+class AttachWordsTest {
+  @TempDir Path folder;
+  @TempDir Path sockets;
+
+  @Test
+  void aDetachNamesTheCureWhereThePoolStillServesTheDisk() throws IOException {
+    try (AttachBed bed = new AttachBed(folder, sockets, null)) {
+      bed.offer("p");
+      bed.run("attach", "shop");
+      assertThat(bed.run("detach", "shop", "--force"))
+          .contains("still served by: p", "varve detach p")
+          .doesNotContain("started anew");
+    }
+  }
+}
