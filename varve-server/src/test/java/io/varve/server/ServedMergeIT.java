@@ -214,6 +214,24 @@ class ServedMergeIT {
   }
 
   @Test
+  void aMergeGoesOnOnceTheReaderOfItsSnapshotHasLeft() throws Exception {
+    try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      write(client, "-P 1 0 1M");
+      snapshot("a");
+      write(client, "-P 2 0 64k");
+      try (NbdShell _ = NbdShell.reading(bed.uri("p/a@s"))) {
+        String job = delete("a");
+        // The first run changes the layers, and the next two meet the job as it waits.
+        for (int i = 0; i < 3; i++) {
+          runJobs();
+        }
+        assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.WAITING);
+      }
+      requireAllMerged();
+    }
+  }
+
+  @Test
   void withoutAServerTheNextRunOfJobsMergesTheLayerThatStays() throws Exception {
     try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
       write(client, "-P 1 0 64k");

@@ -115,7 +115,9 @@ final class DiskHostImpl implements DiskHost {
         source.snapshot() == null
             ? parts.sources().openToGrow(found)
             : parts.sources().open(found, source, false, UnaryOperator.identity());
-    return new HeldDiskImpl(parts.context(), found, opened);
+    Runnable closed =
+        source.snapshot() == null ? () -> {} : () -> jobs.readerLeft(found.disk().family());
+    return new HeldDiskImpl(parts.context(), found, opened, closed);
   }
 
   @Override

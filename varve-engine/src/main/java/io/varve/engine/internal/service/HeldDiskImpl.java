@@ -24,17 +24,20 @@ final class HeldDiskImpl implements HeldDisk {
 
   private final Resolver.Found found;
   private final Sources.Opened opened;
+  private final Runnable closed;
 
   /// Newest first, the active one included. Guarded by this.
   private List<Held> layers;
 
   private record Held(UUID layer, Path file) {}
 
-  HeldDiskImpl(Context context, Resolver.Found found, Sources.Opened opened) {
+  /// @param closed called once the files are closed
+  HeldDiskImpl(Context context, Resolver.Found found, Sources.Opened opened, Runnable closed) {
     this.context = context;
 
     this.found = found;
     this.opened = opened;
+    this.closed = closed;
     this.layers = chainOf(Layers.active(context, found.disk()).id());
     opened.follow();
   }
@@ -142,5 +145,6 @@ final class HeldDiskImpl implements HeldDisk {
       opened.close();
       return true;
     });
+    closed.run();
   }
 }

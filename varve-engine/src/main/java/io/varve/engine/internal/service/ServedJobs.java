@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -56,6 +57,9 @@ final class ServedJobs {
   /// By family. Guarded by this.
   private final Map<UUID, Seen> seen = new HashMap<>();
 
+  /// Families of which the server has closed a snapshot since the last call.
+  private final Set<UUID> leftByReaders = ConcurrentHashMap.newKeySet();
+
   private volatile @Nullable UUID atWork;
 
   ServedJobs(Context context, JobRunner jobs, StayingLayers staying) {
@@ -69,7 +73,16 @@ final class ServedJobs {
     return family.equals(atWork);
   }
 
+  /// A job may have waited for that reader. Any thread; it does not wait for a job that runs.
+  void readerLeft(UUID family) {
+    leftByReaders.add(family);
+  }
+
   synchronized void run(Function<Known, Use> uses, Consumer<String> log) {
+    for (UUID family : List.copyOf(leftByReaders)) {
+      leftByReaders.remove(family);
+      seen.remove(family);
+    }
     staying.queue(layer -> isFree(layer, uses));
     Map<UUID, List<JobRow>> ready =
         Problems.guard(() -> context.read(tx -> tx.jobs())).stream()
