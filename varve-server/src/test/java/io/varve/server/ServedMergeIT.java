@@ -144,7 +144,7 @@ class ServedMergeIT {
         client.run("flush");
         long before = spent();
         DeletePreview preview = bed.verbs.snapshots().preview(List.of(at("a@s")));
-        assertThat(preview.notes()).singleElement().asString().contains("goes on in a new layer");
+        assertThat(preview.notes()).singleElement().asString().contains("goes on in a new layer", "has not flushed");
         String job = delete("a");
         awaitNoJob();
         assertThat(bed.verbs.jobs().show(job).freedBytes()).isEqualTo(preview.freedBytes());

@@ -44,7 +44,8 @@ final class DeleteNotes {
       String note =
           ServerUse.writes(site.file(row))
               ? "varve serve writes to %s: the disk goes on in a new layer, and the merged one"
-                  + " stays beneath it for now"
+                  + " stays beneath it for now. The figures leave out writes that the client has"
+                  + " not flushed"
               : "the merge waits for the program that has %s open, such as a VM";
       notes.add(note.formatted(shown));
     }
