@@ -20,6 +20,7 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.server.client.RunningServer;
+import io.varve.server.client.ServeLink;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -177,6 +178,22 @@ class ServedDiskIT {
         Thread.sleep(2500);
       }
       assertThat(Files.getLastModifiedTime(books)).isEqualTo(before);
+    }
+  }
+
+  @Test
+  void aRefusedRevertAdvisesNoRestartOfAGuestThatCannotBeReached() throws IOException {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
+        NbdShell _ = new NbdShell(bed.uri("p/a"))) {
+      bed.verbs.vms().add("web", "serve:" + bed.sockets.resolve(ServeLink.SOCKET) + "#p/a");
+      bed.verbs.vms().snapshot("web", "s", VmSnapshotSpec.PLAIN);
+      assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+          .isInstanceOfSatisfying(
+              RefusedException.class,
+              e ->
+                  assertThat(e.cure())
+                      .containsSubsequence(
+                          "vm remove web", "vm add web --libvirt", "vm revert web@s --restart"));
     }
   }
 

@@ -25,6 +25,9 @@ public interface DiskHost {
   /// disk alone then, although a server runs.
   String OWED = ".owed";
 
+  /// The name of the socket for clients, beside that of the API.
+  String NBD_SOCKET = "nbd.sock";
+
   /// Of an engine that [Varve#open] made.
   static DiskHost of(Varve engine) {
     return ((Engine) engine).host();

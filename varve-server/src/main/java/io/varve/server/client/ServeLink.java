@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.client;
 
+import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
@@ -28,7 +29,7 @@ public final class ServeLink implements VmLink {
   public static final String SOCKET = "varve-api.sock";
 
   /// Where its NBD clients connect, in the same folder.
-  public static final String DISKS = "nbd.sock";
+  public static final String DISKS = DiskHost.NBD_SOCKET;
 
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
   private static final int LOOKS = 200;

@@ -10,6 +10,7 @@ import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmException;
@@ -105,6 +106,34 @@ final class ServedGuests {
 
   /// The address of its own program.
   String find(String vm, List<String> disks, Path socket) throws IOException {
+    String address = search(vm, disks, socket);
+    if (address == null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "Varve has the disks of VM '%s', and cannot reach its guest to reset it".formatted(vm),
+          "Make it known by its monitor: "
+              + addAgain(vm)
+              + ". Or shut the VM down, then revert it.");
+    }
+    return address;
+  }
+
+  /// The commands that give Varve the monitor of a VM that it has by its disks alone.
+  static String addAgain(String vm) {
+    return "varve vm remove %s, then varve vm add %s --libvirt DOMAIN, or --qmp SOCKET"
+        .formatted(vm, vm);
+  }
+
+  /// True if a revert would reach the guest of this VM to reset it.
+  boolean isReached(VmBook.Entry vm) throws IOException {
+    Path server = parts.runners().book().server().socket();
+    List<String> disks = vm.lastSeen().stream().map(seen -> seen.address()).toList();
+    return server == null
+        || !OwnServer.is(vm.address())
+        || search(vm.name(), disks, server.resolveSibling(DiskHost.NBD_SOCKET)) != null;
+  }
+
+  private @Nullable String search(String vm, List<String> disks, Path socket) throws IOException {
     VmBook.Entry entry = parts.runners().book().require(vm);
     GuestAddress own = GuestAddress.parse(entry.address());
     if (own != null) {
@@ -122,12 +151,7 @@ final class ServedGuests {
         }
       }
     }
-    throw new RefusedException(
-        ProblemCode.VM_REFUSED,
-        "Varve has the disks of VM '%s', and cannot reach its guest to reset it".formatted(vm),
-        "Make it known by its monitor: varve vm remove %s, then varve vm add %s --libvirt DOMAIN, or"
-                .formatted(vm, vm)
-            + " --qmp SOCKET. Or shut the VM down, then revert it.");
+    return null;
   }
 
   /// Whether a VM has the disk. One that got it while it ran has it not in its command line:

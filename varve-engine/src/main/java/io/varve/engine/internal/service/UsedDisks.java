@@ -79,7 +79,10 @@ final class UsedDisks {
   private static String restart(Parts parts, String disk, String target) throws IOException {
     for (VmBook.Entry vm : parts.runners().book().all()) {
       if (vm.lastSeen().stream().anyMatch(seen -> seen.address().equals(disk))) {
-        return "varve vm revert " + vm.name() + "@" + target + " --restart";
+        String revert = "varve vm revert " + vm.name() + "@" + target + " --restart";
+        return new ServedGuests(parts).isReached(vm)
+            ? revert
+            : ServedGuests.addAgain(vm.name()) + ". Then: " + revert;
       }
     }
     return "varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET. Then: varve vm revert NAME@%s --restart"
