@@ -144,7 +144,10 @@ class ServedMergeIT {
         client.run("flush");
         long before = spent();
         DeletePreview preview = bed.verbs.snapshots().preview(List.of(at("a@s")));
-        assertThat(preview.notes()).singleElement().asString().contains("goes on in a new layer", "has not flushed");
+        assertThat(preview.notes())
+            .singleElement()
+            .asString()
+            .contains("goes on in a new layer", "has not flushed");
         String job = delete("a");
         awaitNoJob();
         assertThat(bed.verbs.jobs().show(job).freedBytes()).isEqualTo(preview.freedBytes());
@@ -228,6 +231,33 @@ class ServedMergeIT {
         assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.WAITING);
       }
       requireAllMerged();
+    }
+  }
+
+  @Test
+  void aCollectLeavesAClientItsEmptyLayer() throws Exception {
+    try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      write(client, "-P 1 0 1M");
+      snapshot("a");
+      delete("a");
+      awaitNoJob();
+      // An unflushed write is in no index of the file, and a flushed zero has no data.
+      for (boolean flushed : List.of(false, true)) {
+        Path active = bed.verbs.disks().path(at("a"));
+        int jobs = bed.verbs.jobs().list("p", true).size();
+        assertThat(bed.verbs.pools().collect("p").freedBytes()).isZero();
+        assertThat(bed.verbs.jobs().list("p", true)).hasSize(jobs);
+        assertThat(bed.verbs.disks().path(at("a"))).isEqualTo(active);
+
+        write(client, flushed ? "-z -u 0 512k" : "-P 2 0 4k");
+        if (flushed) {
+          client.run("flush");
+        }
+        bed.verbs.pools().collect("p");
+        awaitNoJob();
+        assertThat(bed.verbs.disks().path(at("a"))).isNotEqualTo(active);
+      }
+      requireWritten(bed.uri("p/a"), "raw");
     }
   }
 

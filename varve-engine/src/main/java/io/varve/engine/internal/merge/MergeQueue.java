@@ -67,6 +67,18 @@ public final class MergeQueue {
   ///   is tried again
   List<UUID> ensure(
       CatalogTx tx, UUID pool, UUID family, Family tree, Map<UUID, String> explicit, boolean anew) {
+    return ensure(tx, pool, family, tree, explicit, anew, Set.of());
+  }
+
+  /// @param spared layers whose runs get no job
+  List<UUID> ensure(
+      CatalogTx tx,
+      UUID pool,
+      UUID family,
+      Family tree,
+      Map<UUID, String> explicit,
+      boolean anew,
+      Set<UUID> spared) {
     List<JobRow> all = tx.jobsOfFamily(pool, family);
     if (all.size() > 2 * EndedJobs.MOST) {
       EndedJobs.tidy(tx);
@@ -79,7 +91,7 @@ public final class MergeQueue {
     List<UUID> found = new ArrayList<>();
     Predicate<Run> left = StayingLayers.leftBy(all);
     for (Run run : Plan.of(tree, explicit.keySet(), anew).runs()) {
-      if (anew || !left.test(run)) {
+      if ((anew || !left.test(run)) && !spared.contains(run.top().id())) {
         found.add(jobFor(tx, pool, run, jobs, explicit, anew));
       }
     }

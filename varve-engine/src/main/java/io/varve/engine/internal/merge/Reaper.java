@@ -185,8 +185,9 @@ public final class Reaper {
     Removed removed = removeUnread(site, family, notes);
     states.sweep(family);
     Family left = context.read(tx -> Family.of(tx.layersOfFamily(family)));
+    Set<UUID> idle = anew ? StayingLayers.idleReaders(context, site, family, left) : Set.of();
     List<UUID> jobs =
-        context.read(tx -> queue.ensure(tx, site.row().id(), family, left, Map.of(), anew));
+        context.read(tx -> queue.ensure(tx, site.row().id(), family, left, Map.of(), anew, idle));
     if (anew) {
       markAgain(site, left, notes);
     }

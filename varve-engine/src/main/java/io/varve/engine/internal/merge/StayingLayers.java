@@ -9,9 +9,21 @@ import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.tree.Run;
+import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.NodeRole;
+import io.varve.image.ExtentKind;
+import io.varve.image.GuestOffset;
+import io.varve.image.LayerExtent;
+import io.varve.image.qcow2.LayerUsage;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -71,6 +83,39 @@ public final class StayingLayers {
     Set<UUID> layers =
         jobs.stream().map(EndedJobs::staying).filter(Objects::nonNull).collect(Collectors.toSet());
     return run -> isOneBeneathDisk(run) && layers.contains(run.gone().getFirst().id());
+  }
+
+  /// The empty layers of clients that lie on a staying one. A merge would only put another empty
+  /// layer in their place.
+  static Set<UUID> idleReaders(Context context, PoolSite site, UUID family, Family tree)
+      throws IOException {
+    Predicate<Run> left = leftBy(context.read(tx -> tx.jobsOfFamily(site.row().id(), family)));
+    Set<UUID> idle = new HashSet<>();
+    for (Run run : Plan.of(tree, Set.of(), true).runs()) {
+      Path file = site.file(run.top());
+      if (left.test(run) && isEmpty(file) && ServerUse.writes(file)) {
+        idle.add(run.top().id());
+      }
+    }
+    return idle;
+  }
+
+  /// An unflushed write is in no index yet, but its data makes the file longer than its index.
+  private static boolean isEmpty(Path file) {
+    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+      for (long at = 0; at < layer.size(); ) {
+        LayerExtent extent = layer.lookup(GuestOffset.of(at), layer.size() - at);
+        if (extent.kind() != ExtentKind.NONE) {
+          return false;
+        }
+        at = extent.end();
+      }
+      LayerUsage usage = layer.usage();
+      return usage.fileBytes() <= usage.indexBytes();
+    } catch (IOException _) {
+      // The index may be torn beside its writer.
+      return false;
+    }
   }
 
   /// Queues the merges that need no new layer any more.
