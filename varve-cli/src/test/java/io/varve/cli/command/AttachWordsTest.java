@@ -23,4 +23,14 @@ class AttachWordsTest {
           .doesNotContain("started anew");
     }
   }
+
+  @Test
+  void aVmThatLibvirtCannotBeAskedForIsNamedAsUnknown() throws IOException {
+    // No libvirt listens there.
+    String vm = "qemu+unix:///system?socket=" + sockets.resolve("none") + "#nope";
+    try (AttachBed bed = new AttachBed(folder, sockets, null)) {
+      assertThat(bed.refused("attach", "shop", "--vm", vm).replaceAll("\\s+", " "))
+          .contains("is no VM of 'varve vm list'", "libvirt");
+    }
+  }
 }

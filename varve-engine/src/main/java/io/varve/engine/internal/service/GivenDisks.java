@@ -112,10 +112,25 @@ final class GivenDisks {
 
   /// The VM's own program, also where the server is asked for its disks.
   private Runner connect(String vm) throws IOException {
-    String address =
-        parts.runners().book().find(vm).map(VmBook.Entry::address).orElse(LIBVIRT + vm);
-    GuestAddress served = GuestAddress.parse(address);
-    return Runners.connect(new VmBook.Entry(vm, served == null ? address : served.guest()));
+    VmBook.Entry entry = parts.runners().book().find(vm).orElse(null);
+    if (entry == null) {
+      return connectDomain(vm);
+    }
+    GuestAddress served = GuestAddress.parse(entry.address());
+    return Runners.connect(new VmBook.Entry(vm, served == null ? entry.address() : served.guest()));
+  }
+
+  /// A name that is not in the list may be a domain of libvirt, or a typing error.
+  private static Runner connectDomain(String vm) throws VmException {
+    try {
+      return Runners.connect(new VmBook.Entry(vm, LIBVIRT + vm));
+    } catch (VmException e) {
+      String cure = "Name a VM of that list, or a domain of libvirt.";
+      throw new VmException(
+          "'%s' is no VM of 'varve vm list'; %s".formatted(vm, e.getMessage()),
+          e instanceof VmGoneException ? cure : (cure + " " + e.cure()).strip(),
+          e);
+    }
   }
 
   private GivenDisk given(DiskAddress disk, Path socket) {
