@@ -122,6 +122,9 @@ final class Listener implements Closeable {
 
   private Peer peer(SocketChannel client) throws IOException {
     if (file != null) {
+      // A long reply goes in one send, and the next read begins while the client takes it. The
+      // kernel doubles the number, and TCP finds its own.
+      client.setOption(StandardSocketOptions.SO_SNDBUF, server.options().bufferBytes() / 2);
       String user = client.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName();
       return new Peer(address, user, null);
     }
