@@ -23,7 +23,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The journal of verbs under way, and what mends what they left.
@@ -288,7 +287,8 @@ public final class Journal {
       if (verb.waitsForItsOwn() && !isMeant(row)) {
         return;
       }
-      guard.require(Stream.ofNullable(Args.decode(row.args()).idOrNull("disk")).toList());
+      UUID disk = Args.decode(row.args()).idOrNull("disk");
+      guard.require(disk == null ? List.of() : List.of(disk));
       verb.recover(site, trusted(site, verb, row), true);
     } catch (IllegalStateException | IllegalArgumentException e) {
       throw new DamagedException(
