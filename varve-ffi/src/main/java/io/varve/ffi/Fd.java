@@ -26,6 +26,11 @@ public final class Fd implements Closeable {
   private static final long FICLONE = 0x40049409L;
   private static final long FICLONERANGE = 0x4020940dL;
 
+  // Of fcntl(2), the same on both too.
+  private static final int F_GETFL = 3;
+  private static final int F_SETFL = 4;
+  private static final long O_NOATIME = 0x40000;
+
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
 
@@ -311,6 +316,12 @@ public final class Fd implements Closeable {
   /// Tells the kernel what reads to expect; length 0 means to the end.
   public void advise(Advice advice, long position, long length) throws IOException {
     call("posix_fadvise", fd -> Kernel.posixFadvise(fd, position, length, advice.number()));
+  }
+
+  /// From now on reads leave the file's access time alone. `EPERM` for a file of another user.
+  public void keepAccessTime() throws IOException {
+    long flags = call("fcntl", fd -> Kernel.fcntl(fd, F_GETFL, 0));
+    call("fcntl", fd -> Kernel.fcntl(fd, F_SETFL, flags | O_NOATIME));
   }
 
   /// Throws once it is closed; for what needs no call.

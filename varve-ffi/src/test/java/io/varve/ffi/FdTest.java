@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -163,6 +164,19 @@ class FdTest {
       assertErrno(Errno.EINVAL, "posix_fadvise", () -> fd.advise(Advice.RANDOM, 0, -1));
       assertErrno(Errno.ENOTTY, "ioctl", fd::blockDeviceSize);
     }
+  }
+
+  @Test
+  void readsWithoutChangingTheAccessTime() throws IOException {
+    Path file = Files.write(folder.resolve("f"), pattern(10));
+    FileTime old = FileTime.fromMillis(1000);
+    Files.setAttribute(file, "lastAccessTime", old);
+    try (Fd fd = Fd.open(file, 0)) {
+      fd.keepAccessTime();
+      fd.pread(0, ByteBuffer.allocate(10));
+    }
+
+    assertThat(Files.getAttribute(file, "lastAccessTime")).isEqualTo(old);
   }
 
   @Test

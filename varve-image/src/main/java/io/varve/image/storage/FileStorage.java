@@ -196,9 +196,15 @@ public final class FileStorage implements Storage {
   }
 
   /// Tells the kernel to expect reads all over the file: no read-ahead, and no large folios in the
-  /// page cache, which make small random writes many times slower.
+  /// page cache, which make small random writes many times slower. Reads then leave the access time
+  /// alone, where the file is the caller's: the kernel would compare it at each of them.
   public void adviseRandom() throws IOException {
     advise(Advice.RANDOM);
+    try {
+      fd.keepAccessTime();
+    } catch (SystemCallException _) {
+      // Reads work without it.
+    }
   }
 
   /// Advice only saves time, and some kernels are built without it.
