@@ -4,11 +4,13 @@ package io.varve.image.chain;
 import io.varve.image.chain.map.MapEntry;
 import io.varve.image.chain.map.MapPage;
 import io.varve.image.chain.map.PageBuilder;
+import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /// One state of the frozen part: which layers in which order, and what became of the slots of
@@ -33,6 +35,10 @@ final class FrozenPath {
   private final int firstDepth;
   private final boolean changing;
 
+  /// What [#data] returned, by slot number. The way through a slot misses the processor's cache
+  /// three times more where a thousand layers are read.
+  private volatile @Nullable AtomicReferenceArray<@Nullable Storage> files;
+
   /// @param number of the slot
   /// @param mergedAt epoch from which on the layer has what others held, 0 if it never took any
   private record Place(LayerSlot slot, int number, int mergedAt) {}
@@ -51,6 +57,7 @@ final class FrozenPath {
     this.oldestUsable = oldestUsable;
     this.firstDepth = firstDepth;
     this.changing = newestFirst.stream().anyMatch(place -> place.slot().changing());
+    this.files = new AtomicReferenceArray<>(asks.length);
   }
 
   /// Slots numbered from the root up.
@@ -107,6 +114,24 @@ final class FrozenPath {
   /// Place of the layer to ask for what the slot with this number held.
   int place(int number) {
     return asks[number];
+  }
+
+  /// See [LayerSlot#data()], for the slot with this number.
+  @Nullable Storage data(int number) throws IOException {
+    AtomicReferenceArray<@Nullable Storage> known = files;
+    Storage file = known == null ? null : known.getAcquire(number);
+    if (file == null) {
+      file = slot(asks[number]).data();
+      if (known != null) {
+        known.setRelease(number, file);
+      }
+    }
+    return file;
+  }
+
+  /// A layer was closed. From now on each read goes through its slot, which notes the use.
+  void forgetFiles() {
+    files = null;
   }
 
   /// What the layers from a place on down are by themselves.
@@ -192,6 +217,30 @@ final class FrozenPath {
           known, (_, from, to, entry) -> inherit(known, merged, builder, from, to, entry));
     }
     return builder.build(epoch);
+  }
+
+  /// A page of this state, with what each layer holds in place of the ASK entries that name it.
+  MapPage withoutAsks(MapPage page, int unitBits) throws IOException {
+    PageBuilder builder = new PageBuilder(page.index(), unitBits, page.top());
+    builder.layPage(
+        page,
+        (_, from, to, entry) ->
+            MapEntry.kind(entry) == MapEntry.ASK && layAsked(builder, entry, from, to));
+    return builder.build(epoch);
+  }
+
+  /// True if no layer holds what is left open. A layer that cannot be opened stays asked: only the
+  /// reads that need it fail.
+  private boolean layAsked(PageBuilder builder, long entry, long from, long to) throws IOException {
+    int place = asks[MapEntry.slot(entry)];
+    try {
+      lay(builder, place, from, to);
+    } catch (ClosedChannelException | LayerChangedException e) {
+      throw e;
+    } catch (IOException _) {
+      return false;
+    }
+    return place == length() - 1;
   }
 
   private boolean alive(int number) {

@@ -74,6 +74,7 @@ public final class LayersBelow implements Below {
             return seen;
           }
         } catch (ClosedChannelException | LayerChangedException e) {
+          now.frozen().forgetFiles();
           if (failures++ == 0) {
             layers.opening().pool().hold();
           }
@@ -151,12 +152,15 @@ public final class LayersBelow implements Below {
       dst.limit(dst.position() + (int) (stretch.end() - position));
       long entry = stretch.entry();
       ExtentKind kind = kindOf(entry);
-      boolean zero = kind != null && kind != ExtentKind.DATA;
-      place = zero ? path.length() : path.place(MapEntry.slot(entry));
-      Storage file = kind == ExtentKind.DATA ? path.slot(place).data() : null;
+      Storage file = kind == ExtentKind.DATA ? path.data(MapEntry.slot(entry)) : null;
       if (file != null) {
         file.read(MapEntry.host(entry), dst);
         return true;
+      }
+      boolean zero = kind != null && kind != ExtentKind.DATA;
+      place = zero ? path.length() : path.place(MapEntry.slot(entry));
+      if (MapEntry.kind(entry) == MapEntry.ASK) {
+        map.askedLayer(path, position);
       }
     }
     for (; place < path.length(); place++) {

@@ -16,6 +16,9 @@ final class PathMap {
   private static final int STRIPES = 64;
   private static final int ASKED_BITS = 1 << 14;
 
+  /// Reads of a page that ask a layer before the page takes that layer's entries in.
+  private static final int ASKS = 4;
+
   private final int unitBits;
   private final int least;
   private final long cacheBytes;
@@ -85,6 +88,26 @@ final class PathMap {
         cache.put(made);
       }
       return made;
+    }
+  }
+
+  /// Notes that a read had to ask a layer at this guest offset. A side file has no entries for the
+  /// root and for merged layers, and their share of the metadata cache is small. So a page that is
+  /// read often takes their entries in.
+  void askedLayer(FrozenPath path, long position) throws IOException {
+    long index = position >>> (unitBits + MapPage.UNIT_COUNT_BITS);
+    MapPage page = cache.get(index);
+    if (page == null || page.epoch() != path.epoch() || !page.countAsk(ASKS)) {
+      return;
+    }
+    synchronized (making[Long.hashCode(index) & (STRIPES - 1)]) {
+      if (cache.get(index) == page) {
+        MapPage exact = path.withoutAsks(page, unitBits).compact(unitBits);
+        exact.stopCounting();
+        if (exact.lasting()) {
+          cache.put(exact);
+        }
+      }
     }
   }
 

@@ -34,6 +34,7 @@ public final class MapPage {
   private final boolean lasting;
   private final int epoch;
   private boolean used;
+  private int asks;
 
   /// Takes the arrays over.
   ///
@@ -176,6 +177,17 @@ public final class MapPage {
     boolean was = used;
     used = false;
     return was;
+  }
+
+  /// Counts a read that met an ASK entry, up to `most`; true for the read that reaches it. Not
+  /// ordered among threads: two reads may get true.
+  public boolean countAsk(int most) {
+    return asks < most && ++asks >= most;
+  }
+
+  /// From now on [#countAsk] returns false.
+  public void stopCounting() {
+    asks = Integer.MAX_VALUE;
   }
 
   /// The run of a MIXED unit that holds this offset: where its pair lies among the words of runs.
