@@ -13,6 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -94,11 +96,14 @@ final class ApplyAction extends Action {
       return;
     }
     ApplySpec spec = new ApplySpec(as, keepAs, discard, stay, base);
+    String pool = String.valueOf(target.pool());
+    Set<UUID> known = LeftJobs.before(session, pool);
     ApplyOutcome outcome;
     try (InputStream in = input(session)) {
       outcome = session.varve().diffs().apply(target, in, spec);
     }
-    session.answer(Shapes.applied(outcome), lines(session, outcome));
+    List<UUID> jobs = LeftJobs.since(session, pool, known);
+    session.answer(Shapes.applied(outcome).with("jobs", Shapes.ids(jobs)), lines(session, outcome));
   }
 
   private InputStream input(Session session) throws IOException {

@@ -165,7 +165,8 @@ final class CopyGroup {
         .with("base", outcome.base())
         .with("sent", outcome.sent())
         .with("sentBytes", outcome.sentBytes())
-        .with("resumedBytes", outcome.resumedBytes());
+        .with("resumedBytes", outcome.resumedBytes())
+        .with("jobs", Shapes.ids(outcome.jobs()));
   }
 
   /// Receives disks.

@@ -7,7 +7,6 @@ import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.JobView;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -48,12 +47,9 @@ final class FlattenAction extends Action {
     DiskAddress address = DiskAddress.parseDisk(disk);
     FlattenPreview preview = session.varve().clones().previewFlatten(address);
     List<String> lines = new ArrayList<>();
-    if (!dryRun) {
-      UUID id = session.varve().clones().flatten(address);
-      JobView job =
-          background
-              ? session.varve().jobs().show(id.toString())
-              : session.varve().jobs().run(id.toString());
+    String id = dryRun ? null : session.varve().clones().flatten(address).toString();
+    if (id != null) {
+      JobView job = background ? session.varve().jobs().show(id) : session.varve().jobs().run(id);
       lines.addAll(LeftJobs.lines(session, List.of(job)));
     }
     lines.addFirst(
@@ -70,7 +66,8 @@ final class FlattenAction extends Action {
             .with("layers", preview.layers())
             .with("movedBytes", preview.movedBytes())
             .with("grownBytes", preview.grownBytes())
-            .with("freedBytes", preview.freedBytes()),
+            .with("freedBytes", preview.freedBytes())
+            .with("job", id),
         lines);
   }
 }

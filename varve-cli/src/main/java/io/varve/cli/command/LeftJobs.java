@@ -24,16 +24,19 @@ final class LeftJobs {
         : session.varve().jobs().runWith(jobs);
   }
 
-  /// The jobs that have not ended, to find out later which are new.
+  /// The jobs of a pool that have not ended.
+  static List<UUID> of(Session session, String pool) {
+    return session.varve().jobs().list(pool, false).stream().map(JobView::id).toList();
+  }
+
+  /// The same, to find out later which are new.
   static Set<UUID> before(Session session, String pool) {
-    Set<UUID> known = new HashSet<>();
-    session.varve().jobs().list(pool, false).forEach(job -> known.add(job.id()));
-    return known;
+    return new HashSet<>(of(session, pool));
   }
 
   /// The jobs that came in since [#before].
   static List<UUID> since(Session session, String pool, Set<UUID> known) {
-    return before(session, pool).stream().filter(id -> !known.contains(id)).toList();
+    return of(session, pool).stream().filter(id -> !known.contains(id)).toList();
   }
 
   static List<String> lines(Session session, List<JobView> jobs) {

@@ -301,7 +301,8 @@ final class PoolGroup {
               .with("freedBytes", done.freedBytes())
               .with("movedBytes", done.movedBytes())
               .with("kept", done.kept())
-              .with("notes", done.notes()),
+              .with("notes", done.notes())
+              .with("jobs", Shapes.ids(LeftJobs.of(session, name))),
           lines);
     }
   }

@@ -23,9 +23,11 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.model.WhereExtent;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// What `--json` prints, documented in docs/cli.md. Written out by hand: the shapes are a promise
@@ -50,6 +52,10 @@ final class Shapes {
 
   static Shape list(String field, List<?> values) {
     return shape().with(field, values);
+  }
+
+  static List<String> ids(Collection<UUID> ids) {
+    return ids.stream().map(UUID::toString).toList();
   }
 
   static Shape adopted(AdoptReport report) {
@@ -285,7 +291,7 @@ final class Shapes {
         .with("punchedBytes", outcome.punchedBytes())
         .with("storeCanPunch", outcome.storeCanPunch())
         .with("collectedLayers", outcome.collected())
-        .with("jobs", outcome.jobs().stream().map(Object::toString).toList())
+        .with("jobs", ids(outcome.jobs()))
         .with("notes", outcome.notes())
         .with("until", outcome.until() == null ? null : outcome.until().toString());
   }

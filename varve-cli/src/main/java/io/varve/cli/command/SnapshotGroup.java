@@ -376,8 +376,8 @@ final class SnapshotGroup {
             .ifPresent(line -> lines.add("  note: @" + target.name() + " was " + line));
       }
       lines.addAll(left.lines());
-      session.answer(Shapes.disk(after), lines);
       List<UUID> jobs = LeftJobs.since(session, after.pool(), known);
+      session.answer(Shapes.disk(after).with("jobs", Shapes.ids(jobs)), lines);
       session.also(LeftJobs.lines(session, LeftJobs.run(session, jobs, background)));
     }
 

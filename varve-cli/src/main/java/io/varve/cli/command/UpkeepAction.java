@@ -213,6 +213,6 @@ final class UpkeepAction extends Action {
         .with("text", event.text())
         .with("cure", event.cure().isEmpty() ? null : event.cure())
         .with("freedBytes", event.freedBytes())
-        .with("jobs", event.jobs().stream().map(Object::toString).toList());
+        .with("jobs", Shapes.ids(event.jobs()));
   }
 }

@@ -202,9 +202,9 @@ final class VmSnapshots {
                 ? VmStandstill.hint(after, point.snapshot())
                 : VmResume.hint(after, point.snapshot()));
       }
-      session.answer(Shapes.vm(after), lines);
       List<UUID> jobs = new ArrayList<>();
       pools.forEach(pool -> jobs.addAll(LeftJobs.since(session, pool, known)));
+      session.answer(Shapes.vm(after).with("jobs", Shapes.ids(jobs)), lines);
       session.also(LeftJobs.lines(session, LeftJobs.run(session, jobs, background)));
     }
 

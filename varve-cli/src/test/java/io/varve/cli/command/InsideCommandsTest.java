@@ -266,8 +266,10 @@ class InsideCommandsTest {
   @Test
   void aWaitNeedsATimeoutAndEndsWithItsJob() throws IOException {
     post("/pools/p/disks/a/clones", Map.of("name", "b"), 201);
-    post("/pools/p/disks/b/flatten", Map.of("background", true), 200);
-    String wait = "/jobs/" + varve.jobs().list(null, true).getFirst().id() + "/wait";
+    assertThat(post("/pools/p/disks/b/flatten", Map.of("dryRun", true), 200))
+        .containsEntry("job", null);
+    Object job = post("/pools/p/disks/b/flatten", Map.of("background", true), 200).get("job");
+    String wait = "/jobs/" + job + "/wait";
     assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "'timeout' is missing");
     assertThat(JsonText.objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
         .containsEntry("state", "done");
