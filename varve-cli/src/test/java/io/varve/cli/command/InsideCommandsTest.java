@@ -9,6 +9,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
+import io.varve.engine.model.JobWindow;
 import io.varve.server.Commands;
 import io.varve.server.DiskServer;
 import io.varve.server.RunningVerbs;
@@ -28,6 +29,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -273,6 +277,24 @@ class InsideCommandsTest {
     assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "'timeout' is missing");
     assertThat(JsonText.objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
         .containsEntry("state", "done");
+  }
+
+  @Test
+  void aWaitThatGoesOnByItselfShowsTheJobWhenItsTimeIsOver() throws IOException {
+    post("/pools/p/disks/a/clones", Map.of("name", "b"), 201);
+    String job =
+        (String) post("/pools/p/disks/b/flatten", Map.of("background", true), 200).get("job");
+    LocalTime later =
+        LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.HOURS).plusHours(3);
+    varve.jobs().setWindow(job, JobWindow.parse(later + "-" + later.plusHours(1)));
+    String wait = "/jobs/" + job + "/wait";
+
+    Map<String, Object> ended = awaitEnd(begin(wait, Map.of("timeout", "0s")));
+
+    assertThat(ended).containsEntry("state", "done").doesNotContainKey("problem");
+    assertThat(JsonText.objects(JsonText.object(ended.get("result")), "jobs").getFirst())
+        .containsEntry("id", job)
+        .containsEntry("state", "waiting");
   }
 
   @Test

@@ -124,7 +124,7 @@ final class Operations {
     shape.put("doneBytes", operation.done);
     shape.put("totalBytes", operation.total);
     if (outcome != null) {
-      shape.put(outcome.code() == 0 ? "result" : "problem", Replies.answer(outcome));
+      shape.put(Replies.isResult(outcome) ? "result" : "problem", Replies.answer(outcome));
     }
     return shape;
   }
@@ -133,6 +133,9 @@ final class Operations {
     if (outcome == null) {
       return operation.cancelled ? "stopping" : "running";
     }
-    return outcome.code() == 0 ? "done" : operation.cancelled ? "cancelled" : "failed";
+    if (operation.cancelled && outcome.code() != 0) {
+      return "cancelled";
+    }
+    return Replies.isResult(outcome) ? "done" : "failed";
   }
 }

@@ -14,9 +14,13 @@ final class Replies {
 
   private Replies() {}
 
+  /// False for an error. Some commands answer by their code too, and print what they found.
+  static boolean isResult(Commands.Outcome outcome) {
+    return outcome.code() == 0 || outcome.err().isBlank();
+  }
+
   static Reply of(Commands.Outcome outcome, int good) throws IOException {
-    // Some commands answer by their code too, and print what they found.
-    if (outcome.code() == 0 || outcome.err().isBlank()) {
+    if (isResult(outcome)) {
       return new Reply(good, "application/json", outcome.out(), Map.of());
     }
     Map<String, @Nullable Object> error = JsonText.object(outcome.err());
@@ -42,7 +46,7 @@ final class Replies {
 
   /// What an outcome holds, as a value within another answer.
   static @Nullable Object answer(Commands.Outcome outcome) {
-    String text = outcome.code() == 0 ? outcome.out() : outcome.err();
+    String text = isResult(outcome) ? outcome.out() : outcome.err();
     try {
       return text.isBlank() ? null : JsonText.parse(text);
     } catch (IOException _) {
