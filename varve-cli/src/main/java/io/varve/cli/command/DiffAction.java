@@ -50,7 +50,9 @@ final class DiffAction extends Action {
       index = "1",
       arity = "0..1",
       paramLabel = "TO",
-      description = "DISK@SNAP, @SNAP of the same disk, or DISK for what it is now")
+      description =
+          "DISK@SNAP, @SNAP of the same disk, or DISK for what it is now; SNAP alone where no disk"
+              + " has that name")
   @Nullable String second;
 
   @Option(names = "--full", description = "everything that the state holds: there is no FROM")
@@ -77,12 +79,13 @@ final class DiffAction extends Action {
 
   @Override
   void run(Session session) {
-    DiskAddress to = DiskAddress.parse(full ? first : second());
-    DiskAddress from = full ? null : DiskAddress.parse(first);
+    DiskAddress named = DiskAddress.parse(first);
     if (!stream && (noChecksum || baseChecksum)) {
       throw new UsageException(
           "--no-checksum and --base-checksum are for streams", "add --stream, or leave them out");
     }
+    DiskAddress from = full ? null : named;
+    DiskAddress to = full ? named : second(session, named);
     if (stream) {
       send(session, from, to);
     } else {
@@ -90,15 +93,14 @@ final class DiffAction extends Action {
     }
   }
 
-  /// `@SNAP` alone is of the disk that FROM names.
-  private String second() {
+  private DiskAddress second(Session session, DiskAddress from) {
     String to = second;
     if (to == null) {
       throw new UsageException(
           "snapshot diff needs TO",
           "write: varve snapshot diff DISK@OLD DISK@NEW, or DISK@OLD DISK for what it is now");
     }
-    return to.startsWith("@") ? DiskAddress.parse(first).diskOnly() + to : to;
+    return DiffTarget.of(session.varve(), from, to);
   }
 
   private void send(Session session, @Nullable DiskAddress from, DiskAddress to) {

@@ -298,6 +298,19 @@ class InsideCommandsTest {
   }
 
   @Test
+  void aDiffTakesTheNameOfASnapshotUnlessADiskHasIt() throws IOException {
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s1"), 201);
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s2"), 201);
+    String diff = "/pools/p/disks/a/snapshots/s1/diff?to=";
+    assertThat(JsonText.object(get(diff + "s2").body())).containsEntry("to", "p/a@s2");
+    assertThat(get(diff + "s3").body()).contains("disk-not-found", "Write @SNAP");
+
+    post("/pools/p/disks/a/snapshots/s1/clones", Map.of("name", "s2"), 201);
+    assertThat(JsonText.object(get(diff + "s2").body())).containsEntry("to", "s2");
+    assertThat(JsonText.object(get(diff + "@s2").body())).containsEntry("to", "p/a@s2");
+  }
+
+  @Test
   void aTextIsNeverAnOption() throws IOException {
     int number = 0;
     for (String text : List.of("--help", "-h", "--home=/x", "true", "false", "--", "@x", "")) {

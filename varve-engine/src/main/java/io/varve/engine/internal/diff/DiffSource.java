@@ -175,7 +175,8 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
           "'" + from.address + "' and '" + to.address + "' share no layer: they are of two trees",
-          "Name two states of one disk, or of a disk and its clone; to send all of '"
+          "Name two states of one disk, or of a disk and its clone. A snapshot is DISK@SNAP. To"
+              + " send all of '"
               + to.address
               + "', leave the first one out (--full).");
     }
