@@ -95,7 +95,7 @@ final class ApplyAction extends Action {
     if (discard && keepAs == null && isChanged(session, target) && !session.confirmed(question)) {
       return;
     }
-    ApplySpec spec = new ApplySpec(as, keepAs, discard, stay, base);
+    ApplySpec spec = new ApplySpec(as, keepAs, discard, stay, baseName(target));
     String pool = String.valueOf(target.pool());
     Set<UUID> known = LeftJobs.before(session, pool);
     ApplyOutcome outcome;
@@ -104,6 +104,18 @@ final class ApplyAction extends Action {
     }
     List<UUID> jobs = LeftJobs.since(session, pool, known);
     session.answer(Shapes.applied(outcome).with("jobs", Shapes.ids(jobs)), lines(session, outcome));
+  }
+
+  /// The base may have its disk before it, as snapshots have in other commands.
+  private @Nullable String baseName(DiskAddress target) {
+    String word = base;
+    if (word == null) {
+      return null;
+    }
+    int at = word.indexOf('@');
+    boolean own =
+        at >= 0 && List.of("", target.disk(), target.toString()).contains(word.substring(0, at));
+    return own ? word.substring(at + 1) : word;
   }
 
   private InputStream input(Session session) throws IOException {

@@ -31,7 +31,9 @@ final class VmAddress {
     }
     String given = Objects.requireNonNull(address);
     if (given.indexOf(':') < 0) {
-      throw unclear("'%s' is no address of a VM".formatted(given));
+      throw new UsageException(
+          "'%s' is no address of a VM".formatted(given),
+          "write qmp:SOCKET or libvirt:DOMAIN, or use --qmp SOCKET or --libvirt DOMAIN");
     }
     return given.startsWith(QMP) ? socket(given.substring(QMP.length())) : given;
   }

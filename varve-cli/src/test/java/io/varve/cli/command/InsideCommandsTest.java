@@ -9,6 +9,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
+import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.JobWindow;
 import io.varve.server.Commands;
 import io.varve.server.DiskServer;
@@ -308,6 +309,35 @@ class InsideCommandsTest {
     post("/pools/p/disks/a/snapshots/s1/clones", Map.of("name", "s2"), 201);
     assertThat(JsonText.object(get(diff + "s2").body())).containsEntry("to", "s2");
     assertThat(JsonText.object(get(diff + "@s2").body())).containsEntry("to", "p/a@s2");
+  }
+
+  @Test
+  void aRefusalNamesTheFormThatItsFieldTakes() throws IOException {
+    assertThat(post("/pools/p/disks/a/clones", Map.of("name", "p/b"), 400))
+        .containsEntry("cure", "Give the name of the disk alone.");
+    assertThat(post("/vms", Map.of("name", "web", "address", "web"), 400).get("cure").toString())
+        .contains("libvirt:DOMAIN");
+  }
+
+  @Test
+  void theBaseOfAStreamMayHaveItsDiskBeforeIt() throws IOException {
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s1"), 201);
+    post("/pools/p/disks/a/snapshots", Map.of("name", "s2"), 201);
+    Path file = folder.resolve("stream");
+    DiskAddress a = DiskAddress.disk("p", "a");
+    try (OutputStream out = Files.newOutputStream(file)) {
+      varve.diffs().send(a.at("s1"), a.at("s2"), DiffSpec.USUAL, out);
+    }
+    for (Map.Entry<String, String> base :
+        Map.of("b", "@old", "c", "c@old", "d", "p/d@old").entrySet()) {
+      String disk = "/pools/p/disks/" + base.getKey();
+      post("/pools/p/disks", Map.of("name", base.getKey(), "size", "8M"), 201);
+      post(disk + "/snapshots", Map.of("name", "old"), 201);
+      assertThat(
+              post(
+                  disk + "/changes", Map.of("file", file.toString(), "base", base.getValue()), 200))
+          .containsEntry("moved", true);
+    }
   }
 
   @Test

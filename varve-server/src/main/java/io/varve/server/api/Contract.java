@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.api;
 
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
 import io.varve.server.client.JsonText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -189,6 +191,7 @@ final class Contract {
   /// What would be typed.
   ///
   /// @throws IllegalArgumentException if a value is missing, unknown, or would be read as an option
+  /// @throws InvalidRequestException if the name of a new disk has a pool before it
   static List<String> words(Found found, Map<String, String> query, String body)
       throws IOException {
     Route route = found.route;
@@ -257,7 +260,20 @@ final class Contract {
     }
   }
 
+  /// The command would refuse `pool/pool/disk`, and ask for the `pool/disk` that the request has.
+  private static void requireNameAlone(@Nullable String name) {
+    if (name != null && name.contains("/")) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_NAME,
+          "'name' has a '/', but the path names the pool already",
+          "Give the name of the disk alone.");
+    }
+  }
+
   private static String filled(String word, Map<String, String> values) {
+    if (word.equals("{pool}/{name}")) {
+      requireNameAlone(values.get("name"));
+    }
     String filled =
         PLACE
             .matcher(word)
