@@ -1,20 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import io.varve.nbd.part.ForwardingExport;
 import io.varve.nbd.protocol.ErrorNumber;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.concurrent.locks.ReadWriteLock;
 
 /// Keeps the requests of a disk apart from its resizes.
 ///
 /// The disk may shrink after the server has checked a range. So each request checks its range again
 /// under the lock.
-///
-/// @param lock shared by all connections to the disk
-record ResizeGuard(Export disk, ReadWriteLock lock) implements Export {
+final class ResizeGuard extends ForwardingExport {
+  private final ReadWriteLock lock;
+
+  private ResizeGuard(Export disk, ReadWriteLock lock) {
+    super(disk);
+    this.lock = lock;
+  }
+
   /// A disk that keeps its size gets no guard, and its requests take no further lock.
+  ///
+  /// @param lock shared by all connections to the disk
   static Export around(Export disk, ReadWriteLock lock) {
     return disk.resizable() ? new ResizeGuard(disk, lock) : disk;
   }
@@ -41,11 +48,6 @@ record ResizeGuard(Export disk, ReadWriteLock lock) implements Export {
       throw new NbdErrorException(error, "the disk has shrunk");
     }
     return lock.readLock()::unlock;
-  }
-
-  @Override
-  public boolean resizable() {
-    return true;
   }
 
   @Override
@@ -106,40 +108,5 @@ record ResizeGuard(Export disk, ReadWriteLock lock) implements Export {
     try (Pass _ = inside(offset, length, ErrorNumber.EINVAL)) {
       disk.status(context, offset, length, sink);
     }
-  }
-
-  @Override
-  public long size() throws IOException {
-    return disk.size();
-  }
-
-  @Override
-  public boolean readOnly() {
-    return disk.readOnly();
-  }
-
-  @Override
-  public List<String> contexts() throws IOException {
-    return disk.contexts();
-  }
-
-  @Override
-  public boolean multiConnection() {
-    return disk.multiConnection();
-  }
-
-  @Override
-  public BlockSizes blockSizes() {
-    return disk.blockSizes();
-  }
-
-  @Override
-  public String description() {
-    return disk.description();
-  }
-
-  @Override
-  public void close() throws IOException {
-    disk.close();
   }
 }

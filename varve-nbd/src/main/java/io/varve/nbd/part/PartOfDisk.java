@@ -1,24 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd.part;
 
-import io.varve.nbd.BlockSizes;
 import io.varve.nbd.Export;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.List;
 
 /// A disk from an offset on, for clients that take no offset themselves. It offers no resize.
-///
-/// @param writeThrough what is changed is durable before the client hears of it
-public record PartOfDisk(Export disk, long start, boolean writeThrough) implements Export {
-  @Override
-  public long size() throws IOException {
-    return disk.size() - start;
+public final class PartOfDisk extends ForwardingExport {
+  private final long start;
+  private final boolean writeThrough;
+
+  /// @param writeThrough what is changed is durable before the client hears of it
+  public PartOfDisk(Export disk, long start, boolean writeThrough) {
+    super(disk);
+    this.start = start;
+    this.writeThrough = writeThrough;
   }
 
   @Override
-  public boolean readOnly() {
-    return disk.readOnly();
+  public boolean resizable() {
+    return false;
+  }
+
+  @Override
+  public void resize(long size) {
+    throw new UnsupportedOperationException("resize");
+  }
+
+  @Override
+  public long size() throws IOException {
+    return disk.size() - start;
   }
 
   @Override
@@ -36,11 +47,6 @@ public record PartOfDisk(Export disk, long start, boolean writeThrough) implemen
   public void write(long offset, ByteBuffer src) throws IOException {
     disk.write(start + offset, src);
     changed();
-  }
-
-  @Override
-  public void flush() throws IOException {
-    disk.flush();
   }
 
   @Override
@@ -63,32 +69,7 @@ public record PartOfDisk(Export disk, long start, boolean writeThrough) implemen
   }
 
   @Override
-  public List<String> contexts() throws IOException {
-    return disk.contexts();
-  }
-
-  @Override
   public void status(String context, long offset, long length, StatusSink sink) throws IOException {
     disk.status(context, start + offset, length, sink);
-  }
-
-  @Override
-  public boolean multiConnection() {
-    return disk.multiConnection();
-  }
-
-  @Override
-  public BlockSizes blockSizes() {
-    return disk.blockSizes();
-  }
-
-  @Override
-  public String description() {
-    return disk.description();
-  }
-
-  @Override
-  public void close() throws IOException {
-    disk.close();
   }
 }

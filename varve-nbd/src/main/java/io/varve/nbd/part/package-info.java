@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Parts of disks as exports, for our own modules.
+/// Exports that wrap another one, such as a part of a disk. For our own modules.
 package io.varve.nbd.part;
