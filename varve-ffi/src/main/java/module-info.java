@@ -3,12 +3,15 @@
 /// The system calls of Linux, and the C libraries of others: the one module with restricted
 /// methods.
 @org.jspecify.annotations.NullMarked
-// The drivers of VMs and the server are built after it.
+// The modules that these exports name are built after it.
 @SuppressWarnings("module")
 module io.varve.ffi {
   requires static transitive org.jspecify;
 
   exports io.varve.ffi;
+  exports io.varve.ffi.internal to
+      io.varve.engine,
+      io.varve.image;
   exports io.varve.ffi.libvirt to
       io.varve.vm;
   exports io.varve.ffi.socket to

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ffi;
 
+import io.varve.ffi.kernel.Kernel;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.ref.Reference;

@@ -3,6 +3,7 @@ package io.varve.ffi;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.ffi.kernel.Kernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
-import io.varve.ffi.ServiceNotice;
+import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
 import io.varve.server.api.Api;

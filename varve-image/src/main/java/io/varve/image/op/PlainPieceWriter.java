@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.op;
 
-import io.varve.ffi.BulkMemory;
+import io.varve.ffi.internal.BulkMemory;
 import io.varve.image.chain.Chain;
 import io.varve.image.storage.Zeros;
 import java.io.IOException;

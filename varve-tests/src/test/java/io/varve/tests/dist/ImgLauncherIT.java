@@ -112,8 +112,8 @@ class ImgLauncherIT {
         .silent();
     assertThat(folder.resolve("classes"))
         .content()
-        .contains("io.varve.ffi.ShimGate")
-        .doesNotContain("io.varve.ffi.LinkerGate");
+        .contains("io.varve.ffi.kernel.ShimGate")
+        .doesNotContain("io.varve.ffi.kernel.LinkerGate");
   }
 
   /// Code that is made at each start costs tens of milliseconds. Serializable lambdas, which

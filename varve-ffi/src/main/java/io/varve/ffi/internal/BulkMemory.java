@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.internal;
 
+import io.varve.ffi.kernel.Kernel;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
 
 /// A way into the kernel. Any thread may call.
 interface Gate {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
+
+import io.varve.ffi.Platform;
 
 /// The system calls of Linux that Varve makes, each beside its signature in the manual.
 ///
 /// Every method returns what the kernel returns: the result, or the negated error number. Nothing
 /// is retried and nothing is thrown. Pointers are addresses of native memory that stays where it is
 /// until the call has returned.
-final class Kernel {
+public final class Kernel {
   private static final int AT_FDCWD = -100;
   private static final int PROT_READ = 1;
   private static final int PROT_WRITE = 2;
@@ -69,100 +71,100 @@ final class Kernel {
   }
 
   // int openat(int dirfd, const char *path, int flags, mode_t mode);
-  static long open(long path, int flags, int mode) {
+  public static long open(long path, int flags, int mode) {
     return GATE.call(OPENAT, AT_FDCWD, path, flags, mode, 0, 0);
   }
 
   // int close(int fd);
-  static long close(int fd) {
+  public static long close(int fd) {
     return GATE.call(CLOSE, fd, 0, 0, 0, 0, 0);
   }
 
   // ssize_t pread(int fd, void *buf, size_t count, off_t offset);
-  static long pread(int fd, long buffer, long count, long offset) {
+  public static long pread(int fd, long buffer, long count, long offset) {
     return GATE.call(PREAD, fd, buffer, count, offset, 0, 0);
   }
 
   // ssize_t pwrite(int fd, const void *buf, size_t count, off_t offset);
-  static long pwrite(int fd, long buffer, long count, long offset) {
+  public static long pwrite(int fd, long buffer, long count, long offset) {
     return GATE.call(PWRITE, fd, buffer, count, offset, 0, 0);
   }
 
   // int fdatasync(int fd);
-  static long fdatasync(int fd) {
+  public static long fdatasync(int fd) {
     return GATE.call(FDATASYNC, fd, 0, 0, 0, 0, 0);
   }
 
   // int fsync(int fd);
-  static long fsync(int fd) {
+  public static long fsync(int fd) {
     return GATE.call(FSYNC, fd, 0, 0, 0, 0, 0);
   }
 
   // int syncfs(int fd);
-  static long syncfs(int fd) {
+  public static long syncfs(int fd) {
     return GATE.call(SYNCFS, fd, 0, 0, 0, 0, 0);
   }
 
   // int ftruncate(int fd, off_t length);
-  static long ftruncate(int fd, long length) {
+  public static long ftruncate(int fd, long length) {
     return GATE.call(FTRUNCATE, fd, length, 0, 0, 0, 0);
   }
 
   // int fallocate(int fd, int mode, off_t offset, off_t len);
-  static long fallocate(int fd, int mode, long offset, long length) {
+  public static long fallocate(int fd, int mode, long offset, long length) {
     return GATE.call(FALLOCATE, fd, mode, offset, length, 0, 0);
   }
 
   // off_t lseek(int fd, off_t offset, int whence);
-  static long lseek(int fd, long offset, int whence) {
+  public static long lseek(int fd, long offset, int whence) {
     return GATE.call(LSEEK, fd, offset, whence, 0, 0, 0);
   }
 
   // int statx(int dirfd, const char *path, int flags, unsigned mask, struct statx *buf);
-  static long statx(int folder, long path, int flags, int mask, long into) {
+  public static long statx(int folder, long path, int flags, int mask, long into) {
     return GATE.call(STATX, folder, path, flags, mask, into, 0);
   }
 
   // int fstatfs(int fd, struct statfs *buf);
-  static long fstatfs(int fd, long into) {
+  public static long fstatfs(int fd, long into) {
     return GATE.call(FSTATFS, fd, into, 0, 0, 0, 0);
   }
 
   // int ioctl(int fd, unsigned long request, ... /* an address or a number */);
-  static long ioctl(int fd, long request, long argument) {
+  public static long ioctl(int fd, long request, long argument) {
     return GATE.call(IOCTL, fd, request, argument, 0, 0, 0);
   }
 
   // int fcntl(int fd, int command, ... /* struct flock *lock */);
-  static long fcntl(int fd, int command, long argument) {
+  public static long fcntl(int fd, int command, long argument) {
     return GATE.call(FCNTL, fd, command, argument, 0, 0, 0);
   }
 
   // int posix_fadvise(int fd, off_t offset, off_t len, int advice);
-  static long posixFadvise(int fd, long offset, long length, int advice) {
+  public static long posixFadvise(int fd, long offset, long length, int advice) {
     return GATE.call(FADVISE, fd, offset, length, advice, 0, 0);
   }
 
   // ssize_t copy_file_range(int in, off_t *off_in, int out, off_t *off_out, size_t len, unsigned
   // f);
-  static long copyFileRange(int from, long fromAt, int to, long toAt, long length) {
+  public static long copyFileRange(int from, long fromAt, int to, long toAt, long length) {
     return GATE.call(COPY_FILE_RANGE, from, fromAt, to, toAt, length, 0);
   }
 
   // void *mmap(void *addr, size_t length, int prot, int flags, int fd, off_t offset);
   /// New memory of this process alone, zeroed.
-  static long mmap(long length) {
+  public static long mmap(long length) {
     return GATE.call(MMAP, 0, length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   }
 
   // int munmap(void *addr, size_t length);
-  static long munmap(long address, long length) {
+  public static long munmap(long address, long length) {
     return GATE.call(MUNMAP, address, length, 0, 0, 0, 0);
   }
 
   // int madvise(void *addr, size_t length, int advice);
   /// Asks for large pages.
-  static long madviseHuge(long address, long length) {
+  public static long madviseHuge(long address, long length) {
     return GATE.call(MADVISE, address, length, MADV_HUGEPAGE, 0, 0, 0);
   }
 }

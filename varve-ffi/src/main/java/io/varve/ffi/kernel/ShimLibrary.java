@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
 
+import io.varve.ffi.Platform;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -25,7 +26,7 @@ import java.nio.file.StandardCopyOption;
 /// The dynamic section is writable because older loaders write into it. The two segments lie 64 KiB
 /// apart, the largest page of aarch64.
 final class ShimLibrary {
-  private static final String SYMBOL = "Java_io_varve_ffi_ShimGate_syscall";
+  private static final String SYMBOL = "Java_io_varve_ffi_kernel_ShimGate_syscall";
 
   private static final int HASH = 0x200;
   private static final int SYMBOLS = 0x240;

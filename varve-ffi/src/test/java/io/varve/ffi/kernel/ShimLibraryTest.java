@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.ffi.Platform;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.ffi.Errno;
+import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

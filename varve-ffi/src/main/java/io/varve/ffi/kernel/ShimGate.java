@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
 
+import io.varve.ffi.Platform;
 import org.jspecify.annotations.Nullable;
 
 /// Enters the kernel through a library of a few instructions ([ShimLibrary]) that the launchers of

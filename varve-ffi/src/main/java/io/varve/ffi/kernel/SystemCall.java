@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.kernel;
+
+import io.varve.ffi.Platform;
 
 /// The system calls that Varve makes, with their numbers (`unistd_64.h` on x86_64, the generic
 /// table on aarch64). Numbers never change: they are the kernel's ABI.

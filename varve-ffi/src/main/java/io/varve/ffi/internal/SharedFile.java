@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ffi;
+package io.varve.ffi.internal;
 
+import io.varve.ffi.Errno;
+import io.varve.ffi.Fd;
+import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
 import java.nio.file.Path;
 import java.util.Arrays;
 
