@@ -21,6 +21,7 @@ final class FlushRounds {
 
   private static final class Round {
     private boolean ended;
+    private boolean durable;
     private @Nullable IOException failure;
   }
 
@@ -64,8 +65,8 @@ final class FlushRounds {
           run(mine);
         }
       }
-      if (mine.failure != null) {
-        throw mine.failure;
+      if (!mine.durable) {
+        throw mine.failure != null ? mine.failure : new IOException("the flush broke off");
       }
     } finally {
       lock.unlock();
@@ -76,11 +77,10 @@ final class FlushRounds {
   private void run(Round round) {
     next = null;
     underWay = round;
-    round.failure = new IOException("the flush broke off");
     lock.unlock();
     try {
       host.flush();
-      round.failure = null;
+      round.durable = true;
     } catch (IOException e) {
       round.failure = e;
     } finally {
