@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The first cluster of an image in its file: header, extensions and backing name.
 final class HeaderFile {
-  private static final int FIRST_READ = 4096;
+  private static final int FIRST_READ = HollowClusters.START;
   private static final int CLUSTER_BITS_AT = 20;
   private static final int MIN_BITS = 9;
   private static final int MAX_BITS = 21;
@@ -90,6 +90,9 @@ final class HeaderFile {
       return start.array();
     }
     ByteBuffer cluster = ByteBuffer.allocate(1 << bits);
+    if (HollowClusters.isHollow(storage, 0, cluster.capacity(), start)) {
+      return cluster.put(start.flip()).array();
+    }
     storage.read(0, cluster);
     return cluster.array();
   }

@@ -158,7 +158,7 @@ final class Qcow2Opener {
   static EntryTable refcountTable(Storage storage, Header header) throws IOException {
     int entries = (int) ((long) header.refcountTableClusters() * header.clusterSize() / Long.BYTES);
     try {
-      return EntryTable.load(storage, header.refcountTableOffset(), entries);
+      return HollowClusters.table(storage, header.refcountTableOffset(), entries);
     } catch (IOException e) {
       throw e instanceof SystemCallException
               || header.refcountTableOffset() > Geometry.MAX_HOST_OFFSET

@@ -35,7 +35,8 @@ public final class EntryTable {
     this(offset, entries.length, entries);
   }
 
-  private EntryTable(long offset, int size, long[] entries) {
+  /// The same for a table of `size` entries, of which those behind the given ones are zero.
+  public EntryTable(long offset, int size, long[] entries) {
     this.offset = offset;
     this.size = size;
     int used = entries.length;
