@@ -6,14 +6,16 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /// Pages of the map in memory, under one bound for the whole chain. A page has its place in one of
-/// a few neighbouring cells; reading takes no lock.
+/// a few neighbouring cells; reading takes no lock. The cells grow with the pages: a server has
+/// thousands of chains, and most of them need few.
 final class PageCache {
   private static final int WAYS = 8;
   private static final int SMALL_PAGE = 512;
   private static final int LEAST_CELLS = 8 * WAYS;
 
-  private final AtomicReferenceArray<@Nullable MapPage> cells;
-  private final int sets;
+  private volatile AtomicReferenceArray<@Nullable MapPage> cells =
+      new AtomicReferenceArray<>(LEAST_CELLS);
+  private final int mostCells;
   private final long most;
   private long bytes;
   private int hand;
@@ -21,15 +23,15 @@ final class PageCache {
   /// @param most bytes of all pages together; a single page may exceed it
   PageCache(long most) {
     long cellsWanted = Math.clamp(most / SMALL_PAGE, LEAST_CELLS, 1 << 26);
-    this.sets = Integer.highestOneBit((int) cellsWanted) / WAYS;
-    this.cells = new AtomicReferenceArray<>(sets * WAYS);
+    this.mostCells = Integer.highestOneBit((int) cellsWanted);
     this.most = most;
   }
 
   @Nullable MapPage get(long index) {
-    int first = firstCell(index);
+    AtomicReferenceArray<@Nullable MapPage> now = cells;
+    int first = firstCell(index, now.length());
     for (int i = first; i < first + WAYS; i++) {
-      MapPage page = cells.getAcquire(i);
+      MapPage page = now.getAcquire(i);
       if (page != null && page.index() == index) {
         page.touch();
         return page;
@@ -38,9 +40,9 @@ final class PageCache {
     return null;
   }
 
-  private int firstCell(long index) {
+  private static int firstCell(long index, int cells) {
     long mixed = index * 0x9e3779b97f4a7c15L;
-    return ((int) (mixed >>> 40) & (sets - 1)) * WAYS;
+    return ((int) (mixed >>> 40) & (cells / WAYS - 1)) * WAYS;
   }
 
   /// Keeps a page, in the place of an older one with the same number.
@@ -57,7 +59,7 @@ final class PageCache {
   }
 
   private int cellFor(long index) {
-    int first = firstCell(index);
+    int first = firstCell(index, cells.length());
     int free = -1;
     for (int i = first; i < first + WAYS; i++) {
       MapPage page = cells.getPlain(i);
@@ -67,7 +69,23 @@ final class PageCache {
         return i;
       }
     }
+    if (free < 0 && cells.length() < mostCells) {
+      grow();
+      return cellFor(index);
+    }
     return free >= 0 ? free : idleCell(first);
+  }
+
+  /// Each set of cells becomes two, so every page finds room.
+  private void grow() {
+    AtomicReferenceArray<@Nullable MapPage> more = new AtomicReferenceArray<>(2 * cells.length());
+    for (int i = 0; i < cells.length(); i++) {
+      MapPage page = cells.getPlain(i);
+      if (page != null) {
+        more.setPlain(firstCell(page.index(), more.length()) + i % WAYS, page);
+      }
+    }
+    cells = more;
   }
 
   private int idleCell(int first) {

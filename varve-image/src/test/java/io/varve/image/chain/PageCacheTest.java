@@ -27,6 +27,17 @@ class PageCacheTest {
   }
 
   @Test
+  void losesNoPageWhileItGrows() {
+    PageCache cache = new PageCache(32 << 20);
+    for (long index = 0; index < 3000; index++) {
+      cache.put(page(index));
+    }
+    for (long index = 0; index < 3000; index++) {
+      assertThat(cache.get(index)).as("page %d", index).isNotNull();
+    }
+  }
+
+  @Test
   void staysUnderItsBound() {
     PageCache cache = new PageCache(100_000);
     for (long index = 0; index < 5000; index++) {
