@@ -25,16 +25,15 @@ final class BlockFile implements Closeable {
 
   private final Storage storage;
   private final long blocks;
-  private final ByteBuffer pending;
+  private ByteBuffer pending = ByteBuffer.allocate(0);
   private long pendingFirst;
   private long writtenBytes;
 
   /// @param blocks how many of the file's blocks a record covers: what lies behind is not read, and
   ///   appending goes on there
-  private BlockFile(Storage storage, long blocks, int pendingBytes) {
+  private BlockFile(Storage storage, long blocks) {
     this.storage = storage;
     this.blocks = blocks;
-    this.pending = ByteBuffer.allocate(pendingBytes);
     this.pendingFirst = blocks;
   }
 
@@ -46,12 +45,10 @@ final class BlockFile implements Closeable {
     header.putLong(generation.getLeastSignificantBits());
     header.putInt(BLOCK - 4, crc(header, BLOCK - 4)).clear();
     storage.write(0, header);
-    return new BlockFile(storage, 1, PENDING);
+    return new BlockFile(storage, 1);
   }
 
-  /// @param append false: nothing will be appended
-  static BlockFile open(Storage storage, UUID generation, long blocks, boolean append)
-      throws IOException {
+  static BlockFile open(Storage storage, UUID generation, long blocks) throws IOException {
     ByteBuffer header = ByteBuffer.allocate(BLOCK);
     storage.read(0, header);
     header.flip();
@@ -64,7 +61,7 @@ final class BlockFile implements Closeable {
     if (!right || blocks < 1 || blocks > SideWord.MAX_BLOCKS) {
       throw new SideFileDamage(storage.name() + ": not the pages of this side file");
     }
-    return new BlockFile(storage, blocks, append ? PENDING : 0);
+    return new BlockFile(storage, blocks);
   }
 
   /// CRC32C of the first bytes of a buffer.
@@ -112,8 +109,12 @@ final class BlockFile implements Closeable {
     if (end() >= SideWord.MAX_BLOCKS) {
       throw new SideFileDamage(storage.name() + ": it is full");
     }
-    if (!pending.hasRemaining()) {
+    if (pending.position() == PENDING) {
       write();
+    } else if (!pending.hasRemaining()) {
+      // Most snapshots append a few blocks.
+      pending =
+          ByteBuffer.allocate(Math.max(8 * BLOCK, 2 * pending.capacity())).put(pending.flip());
     }
     long number = end();
     pending.put(block.duplicate().clear());

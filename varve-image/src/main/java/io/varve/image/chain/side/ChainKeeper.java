@@ -32,6 +32,9 @@ final class ChainKeeper {
 
   private final List<Step> above = new ArrayList<>();
 
+  /// The newest layer from the look at its header until it is laid; mostly it is the only one.
+  private @Nullable OpenedLayer looked;
+
   ChainKeeper(
       FamilyMapWriter writer, LayerFolder folder, long mostPages, FamilyMapWriter.Known records) {
     this.writer = writer;
@@ -41,6 +44,16 @@ final class ChainKeeper {
   }
 
   void keep(UUID newest) throws IOException {
+    try {
+      layMissing(newest);
+    } finally {
+      if (looked != null) {
+        looked.close();
+      }
+    }
+  }
+
+  private void layMissing(UUID newest) throws IOException {
     LayerRecord base = lookDown(newest);
     if (base != null && above.isEmpty()) {
       SlotTable slots = slots();
@@ -87,8 +100,12 @@ final class ChainKeeper {
         throw new IOException(at + ": the chain does not end");
       }
       above.add(new Step(at, null));
-      try (OpenedLayer opened = OpenedLayer.open(folder, at)) {
-        at = opened.parent();
+      OpenedLayer opened = OpenedLayer.open(folder, at);
+      at = opened.parent();
+      if (looked == null) {
+        looked = opened;
+      } else {
+        opened.close();
       }
     }
     return null;
@@ -123,7 +140,7 @@ final class ChainKeeper {
   private int open(int from, int most, List<OpenedLayer> opened) throws IOException {
     int next = from;
     while (next >= 0 && opened.size() < most) {
-      OpenedLayer layer = OpenedLayer.open(folder, above.get(next).id);
+      OpenedLayer layer = open(above.get(next).id);
       if (!opened.isEmpty() && layer.size() != opened.getFirst().size()) {
         layer.close();
         break;
@@ -132,6 +149,15 @@ final class ChainKeeper {
       next--;
     }
     return next;
+  }
+
+  private OpenedLayer open(UUID layer) throws IOException {
+    OpenedLayer open = looked;
+    if (open == null || !open.id().equals(layer)) {
+      return OpenedLayer.open(folder, layer);
+    }
+    looked = null;
+    return open;
   }
 
   /// Set once a batch was too much: the layers above it are noted, and laid another time.

@@ -151,7 +151,7 @@ public final class FamilyMap implements FrozenSource {
       return null;
     }
     try {
-      BlockFile blocks = BlockFile.open(storage, log.generation(), log.slots().blocks(), false);
+      BlockFile blocks = BlockFile.open(storage, log.generation(), log.slots().blocks());
       SidePages pages =
           new SidePages(log.slots(), top, chain, blocks, log.unitBits(), this::discard);
       return new FrozenMap(new KnownLayers(layers, chain, device), log.unitBits(), pages);

@@ -39,8 +39,7 @@ final class SideFiles implements Closeable {
       if (pages == null) {
         throw new SideFileDamage("the pages are missing");
       }
-      return new SideFiles(
-          log, BlockFile.open(pages, log.generation(), log.slots().blocks(), true));
+      return new SideFiles(log, BlockFile.open(pages, log.generation(), log.slots().blocks()));
     } catch (IOException | RuntimeException e) {
       if (pages != null) {
         pages.close();
