@@ -49,15 +49,19 @@ public final class ChainLook {
   }
 
   private boolean areThere() throws IOException {
-    Set<String> missing = HashSet.newHashSet(chain.size());
-    chain.forEach(each -> missing.add(LayerFolder.name(each.layer())));
-    if (chain.size() >= MANY) {
-      removeListed(missing);
+    if (chain.size() >= MANY && areListed()) {
+      return true;
     }
-    return missing.stream().allMatch(name -> Files.exists(layers.resolve(name)));
+    try (LayerFolder folder = LayerFolder.open(layers)) {
+      // The first look is the cheaper one, but fails for a file that was changed.
+      return folder.deviceOfAll(chain) != -1
+          || chain.stream().allMatch(each -> Files.exists(folder.file(each.layer())));
+    }
   }
 
-  private void removeListed(Set<String> missing) throws IOException {
+  private boolean areListed() throws IOException {
+    Set<String> missing = HashSet.newHashSet(chain.size());
+    chain.forEach(each -> missing.add(LayerFolder.name(each.layer())));
     long others = (long) OTHERS * chain.size();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(layers)) {
       for (Path file : files) {
@@ -65,9 +69,10 @@ public final class ChainLook {
           others--;
         }
         if (missing.isEmpty() || others < 0) {
-          return;
+          break;
         }
       }
     }
+    return missing.isEmpty();
   }
 }
