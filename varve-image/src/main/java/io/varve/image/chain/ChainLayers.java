@@ -82,8 +82,10 @@ final class ChainLayers {
   void shareCaches() {
     FrozenPath path = now.frozen();
     long share = map.serves(path) ? map.bound() / LAYERS_SHARE / path.length() : Long.MAX_VALUE;
-    long bytes = opening.shareFrozenCaches(share);
-    for (int place = 0; place < path.length(); place++) {
+    // In steps, so that few snapshots have to lock every open layer.
+    long before = opening.frozenCacheBytes();
+    long bytes = opening.shareFrozenCaches(Long.highestOneBit(share));
+    for (int place = 0; bytes != before && place < path.length(); place++) {
       path.slot(place).boundCache(bytes);
     }
   }

@@ -69,6 +69,10 @@ final class LayerOpening {
     return frozenCacheBytes;
   }
 
+  long frozenCacheBytes() {
+    return frozenCacheBytes;
+  }
+
   /// Notes a file as part of the chain; returns the path under which it is a part already, or null.
   @Nullable Path note(FileKey key, Path file) {
     Owned earlier = files.put(key, new Owned(file, file));
