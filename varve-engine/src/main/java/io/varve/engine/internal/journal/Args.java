@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /// What an intent says, as text for the journal: one `key=value` a line, values percent-encoded.
 public final class Args {
+  /// Percent-encoded: most values of an intent are passed on unread.
   private final Map<String, String> values = new LinkedHashMap<>();
 
   public static Args decode(String text) {
@@ -19,8 +20,7 @@ public final class Args {
     for (String line : text.split("\n")) {
       int equals = line.indexOf('=');
       if (equals > 0) {
-        String value = URLDecoder.decode(line.substring(equals + 1), StandardCharsets.UTF_8);
-        args.values.put(line.substring(0, equals), value);
+        args.values.put(line.substring(0, equals), line.substring(equals + 1));
       }
     }
     return args;
@@ -28,18 +28,14 @@ public final class Args {
 
   public String encode() {
     StringBuilder text = new StringBuilder();
-    values.forEach((key, value) ->
-        text.append(key)
-            .append('=')
-            .append(URLEncoder.encode(value, StandardCharsets.UTF_8))
-            .append('\n'));
+    values.forEach((key, value) -> text.append(key).append('=').append(value).append('\n'));
     return text.toString();
   }
 
   /// Adds a value; null adds nothing.
   public Args with(String key, @Nullable Object value) {
     if (value != null) {
-      values.put(key, value.toString());
+      values.put(key, URLEncoder.encode(value.toString(), StandardCharsets.UTF_8));
     }
     return this;
   }
@@ -50,7 +46,7 @@ public final class Args {
   }
 
   public String text(String key) {
-    String value = values.get(key);
+    String value = textOrNull(key);
     if (value == null) {
       throw new IllegalStateException("the journal names no " + key + ": " + values);
     }
@@ -58,7 +54,13 @@ public final class Args {
   }
 
   public @Nullable String textOrNull(String key) {
-    return values.get(key);
+    String value = values.get(key);
+    return value == null ? null : URLDecoder.decode(value, StandardCharsets.UTF_8);
+  }
+
+  /// True if both have this value, and it is the same.
+  boolean hasSame(String key, Args other) {
+    return values.containsKey(key) && values.get(key).equals(other.values.get(key));
   }
 
   public UUID id(String key) {
@@ -66,7 +68,7 @@ public final class Args {
   }
 
   public @Nullable UUID idOrNull(String key) {
-    String value = values.get(key);
+    String value = textOrNull(key);
     return value == null ? null : UUID.fromString(value);
   }
 

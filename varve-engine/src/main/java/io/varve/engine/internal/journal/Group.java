@@ -92,8 +92,7 @@ public final class Group {
     for (PoolRow pool : tx.pools()) {
       for (IntentRow row : tx.intents(pool.id())) {
         Args args = Args.decode(row.args());
-        if (row.verb().equals(intent.row().verb())
-            && intent.args().text("group").equals(args.textOrNull("group"))) {
+        if (row.verb().equals(intent.row().verb()) && intent.args().hasSame("group", args)) {
           left.add(new Left(new PoolSite(pool), row, args));
         }
       }
