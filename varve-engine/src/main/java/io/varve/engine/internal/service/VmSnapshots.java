@@ -140,21 +140,21 @@ final class VmSnapshots {
       KeptState state, List<Resolver.Found> disks, List<Map<String, Named>> own) {
     Set<UUID> there = new HashSet<>();
     own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
+    if (state.record().disks().stream().noneMatch(member -> there.contains(member.snapshot()))) {
+      return null;
+    }
     Set<UUID> has = disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
     List<String> without = new ArrayList<>();
     List<String> elsewhere = new ArrayList<>();
-    int left = 0;
     for (StateRecord.Member member : state.record().disks()) {
       if (there.contains(member.snapshot())) {
-        left++;
-      } else if (!has.contains(member.disk()) && isThere(member)) {
+        continue;
+      }
+      if (!has.contains(member.disk()) && isThere(member)) {
         elsewhere.add(nameOf(member));
       } else {
         without.add(nameOf(member));
       }
-    }
-    if (left == 0) {
-      return null;
     }
     if (!without.isEmpty()) {
       return "no snapshot is left of " + String.join(", ", without);
