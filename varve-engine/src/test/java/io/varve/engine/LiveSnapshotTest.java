@@ -7,14 +7,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVm.Answer;
+import io.varve.image.chain.side.FamilyMap;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
+import java.util.UUID;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -72,6 +80,35 @@ class LiveSnapshotTest {
     assertThat(bed.read("d", 0)).isEqualTo(2);
     assertThat(bed.read("d", BLOCK)).isEqualTo(3);
     assertThat(bed.varve.upkeep().doctor(TestBed.POOL, DoctorSpec.LOOK).ailments()).isEmpty();
+  }
+
+  @Test
+  void clonesOfOneDiskAreAllFrozenAndNotedInTheirSideFile() throws IOException {
+    take("one");
+    List<String> clones = IntStream.range(0, 12).mapToObj(i -> "c" + i).toList();
+    bed.varve.clones().fast(at("d@one"), clones);
+    Path[] files =
+        clones.stream().map(each -> bed.varve.disks().path(at(each))).toArray(Path[]::new);
+    Path layers = LayerFiles.folderOf(file());
+    Path index = layers.resolveSibling(PoolSite.INDEX);
+    String family =
+        String.valueOf(LayerFiles.list(index).getFirst().getFileName()).substring(0, 36);
+    FamilyMap map = new FamilyMap(index, UUID.fromString(family), layers);
+
+    try (FakeVm many = new FakeVm("many-" + root.getFileName(), files)) {
+      bed.varve.vms().add("many", many.address());
+      for (String name : List.of("a", "b", "c")) {
+        List<SnapshotView> taken =
+            bed.varve.vms().snapshot("many", name, VmSnapshotSpec.PLAIN).disks();
+
+        assertThat(taken).map(each -> at(each.disk()).disk()).isEqualTo(clones);
+        for (SnapshotView each : taken) {
+          assertThat(map.isUnchanged(PoolSite.layerOf(each.file()).orElseThrow())).isTrue();
+          assertThat(Files.getPosixFilePermissions(each.file()))
+              .doesNotContain(PosixFilePermission.OWNER_WRITE);
+        }
+      }
+    }
   }
 
   /// Its clients come back to it, and it has the file open before it names the disk.

@@ -73,6 +73,33 @@ class TogetherTest {
   }
 
   @Test
+  void resultsComeInTheOrderOfThePieces() throws IOException {
+    List<Integer> all = IntStream.range(0, 1000).boxed().toList();
+
+    assertThat(Together.map(all, each -> -each)).isEqualTo(all.stream().map(i -> -i).toList());
+    assertThat(Together.<Integer, Integer>map(List.of(), each -> each)).isEmpty();
+  }
+
+  @Test
+  void aFailedResultComesOnceAllPiecesHaveEnded() {
+    List<Integer> all = IntStream.range(0, 1000).boxed().toList();
+    Set<Integer> done = ConcurrentHashMap.newKeySet();
+
+    assertThatThrownBy(() ->
+            Together.map(
+                all,
+                each -> {
+                  if (each == 0) {
+                    throw new IOException("gone");
+                  }
+                  return done.add(each);
+                }))
+        .hasMessage("gone");
+
+    assertThat(done).hasSize(999);
+  }
+
+  @Test
   void oneFailureKeepsNoneOfManyFromItsWork() {
     List<Integer> all = IntStream.range(0, 100).boxed().toList();
     Set<Integer> done = ConcurrentHashMap.newKeySet();

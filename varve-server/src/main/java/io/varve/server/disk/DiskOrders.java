@@ -9,12 +9,14 @@ import io.varve.nbd.NbdServer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 
 /// What verbs of any program order of the disks that clients have open: "write into this new layer
 /// from now on" and "look at your chain again". A disk takes one order at a time, and waits for no
@@ -106,11 +108,11 @@ public final class DiskOrders {
   }
 
   private void switchTo(List<OpenDisk> open, List<Switch> switches) throws IOException {
-    List<HeldDisk.Next> next = new ArrayList<>();
+    List<HeldDisk.Next> next = Collections.synchronizedList(new ArrayList<>());
     try {
-      for (int i = 0; i < open.size(); i++) {
-        next.add(open.get(i).next(switches.get(i).overlay(), switches.get(i).layer()));
-      }
+      Together.map(
+          IntStream.range(0, open.size()).boxed().toList(),
+          i -> next.add(open.get(i).next(switches.get(i).overlay(), switches.get(i).layer())));
       beginTogether(open, next);
       Together.each(next, HeldDisk.Next::settle);
     } finally {

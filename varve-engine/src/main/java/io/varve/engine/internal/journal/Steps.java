@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -193,7 +194,7 @@ public final class Steps {
 
   /// A step that works on files of its own disk, and on nothing else: that of other disks runs at
   /// the same time.
-  public Steps stepApart(String name, Work work) {
+  public Steps stepApart(@Nullable String name, Work work) {
     forward.add(new Step(name, work, true));
     return this;
   }
@@ -338,12 +339,12 @@ public final class Steps {
 
   /// The side file learns of a layer that was frozen.
   public Steps frozen(UUID layer) {
+    AtomicReference<@Nullable UUID> parent = new AtomicReference<>();
     return step(
-        null,
-        () -> {
-          UUID parent = context.read(tx -> tx.layer(layer)).map(LayerRow::parent).orElse(null);
-          new SideMaps(context).frozen(site, family(), layer, parent);
-        });
+            null,
+            () ->
+                parent.set(context.read(tx -> tx.layer(layer)).map(LayerRow::parent).orElse(null)))
+        .stepApart(null, () -> new SideMaps(context).frozen(site, family(), layer, parent.get()));
   }
 
   /// The side file learns that layers are gone, or that it is not known what became of them.

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps the side files of a pool true to what the verbs do (docs/format/side-file.md). They save
@@ -26,6 +27,9 @@ public final class SideMaps {
   /// A snapshot does not wait for more of the map than that, some 10 MiB; see
   /// [FamilyMapWriter#keep].
   private static final long MOST_PAGES = 2048;
+
+  /// Disks of one verb may be of one family, whose side file has one writer at a time.
+  private static final List<Object> WRITERS = Stream.generate(Object::new).limit(64).toList();
 
   private final Context context;
 
@@ -69,9 +73,11 @@ public final class SideMaps {
   }
 
   /// A layer was frozen. Notes it, if what lies beneath is noted; a longer chain that is not is
-  /// left to [#keep].
+  /// left to [#keep]. Several threads of a verb may call this at once.
   public void frozen(PoolSite site, UUID family, UUID layer, @Nullable UUID parent) {
-    write(site, family, writer -> writer.add(layer, parent, MOST_PAGES));
+    synchronized (WRITERS.get(Math.floorMod(family.hashCode(), WRITERS.size()))) {
+      write(site, family, writer -> writer.add(layer, parent, MOST_PAGES));
+    }
   }
 
   /// Notes a whole chain of frozen layers, whatever it takes.

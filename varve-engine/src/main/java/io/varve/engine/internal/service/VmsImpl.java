@@ -204,14 +204,12 @@ final class VmsImpl implements Vms {
       VmDisks.Own own,
       SwitchOutcome outcome)
       throws IOException {
-    List<SnapshotView> views = new ArrayList<>();
-    for (Resolver.Found disk : found) {
-      DiskAddress address = DiskAddress.parse(disk.address());
-      views.add(
-          parts
-              .snapshotViews()
-              .show(parts.resolver().again(disk.disk().id(), address), address.at(snapshot)));
-    }
+    List<Resolver.Found> now =
+        found.stream()
+            .map(
+                disk -> parts.resolver().again(disk.disk().id(), DiskAddress.parse(disk.address())))
+            .toList();
+    List<SnapshotView> views = parts.snapshotViews().show(now, snapshot);
     Consistency reached = own.runs() ? StateInTheMaking.reached(outcome) : Consistency.OFF;
     return new VmSnapshotOutcome(
         name, snapshot, views, own.others(), reached, outcome.pause(), outcome.troubles());

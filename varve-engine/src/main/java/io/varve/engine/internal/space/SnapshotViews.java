@@ -18,6 +18,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.SpaceView;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.threads.Together;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -25,6 +26,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Supplier;
 
 /// Makes views of snapshots. One whose file cannot be read has a view all the same.
 public final class SnapshotViews {
@@ -54,22 +56,42 @@ public final class SnapshotViews {
 
   /// One snapshot; opens no other's file.
   public SnapshotView show(Resolver.Found found, DiskAddress address) throws IOException {
+    return look(found, address).get();
+  }
+
+  /// The snapshot of that name of each disk. The files of storage snapshots are read side by side.
+  public List<SnapshotView> show(List<Resolver.Found> disks, String name) throws IOException {
+    List<Supplier<SnapshotView>> looks = new ArrayList<>();
+    for (Resolver.Found disk : disks) {
+      looks.add(look(disk, DiskAddress.parse(disk.address()).at(name)));
+    }
+    return Together.map(looks, Supplier::get);
+  }
+
+  /// Reads the books; what it returns reads no more than the file of a storage snapshot.
+  private Supplier<SnapshotView> look(Resolver.Found found, DiskAddress address)
+      throws IOException {
     String name = Resolver.snapshotName(address);
     DiskRow disk = found.disk();
     SnapshotRow row = context.read(tx -> tx.snapshot(disk.id(), name)).orElse(null);
     if (row != null && row.kind() == SnapshotKind.STORAGE) {
-      return storage(found, context.read(tx -> Family.near(tx, disk, row.layer())), row);
+      Family near = context.read(tx -> Family.near(tx, disk, row.layer()));
+      return () -> storage(found, near, row);
     }
     Family family = context.read(tx -> Family.read(tx, disk.family()));
     LayerRow active = family.layer(disk.activeLayer());
     List<SnapshotView> inside =
         active == null ? List.of() : compute(found, family, found.site().file(active));
-    return inside.stream()
-        .filter(s -> s.name().equals(name))
-        .findFirst()
-        .or(() ->
-            inside.stream().filter(s -> ComputeSnapshots.isMark(name, s.internalId())).findFirst())
-        .orElseThrow(() -> Resolver.noSnapshot(address));
+    SnapshotView view =
+        inside.stream()
+            .filter(s -> s.name().equals(name))
+            .findFirst()
+            .or(() ->
+                inside.stream()
+                    .filter(s -> ComputeSnapshots.isMark(name, s.internalId()))
+                    .findFirst())
+            .orElseThrow(() -> Resolver.noSnapshot(address));
+    return () -> view;
   }
 
   private SnapshotView storage(Resolver.Found found, Family family, SnapshotRow row) {

@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Freezing;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
@@ -31,6 +32,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -115,10 +117,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       boolean whole,
       boolean automatic)
       throws IOException {
-    List<Ready> ready = new ArrayList<>();
-    for (LiveDisk disk : disks) {
-      ready.add(ready(runner, disk));
-    }
+    List<Ready> ready = ready(runner, disks);
     UUID state = context.newId();
     List<Taken> all = taken(runner, ready, name, spec, state, automatic);
     List<Journal.Part> parts = new ArrayList<>();
@@ -135,7 +134,6 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
                 .onFailure(runner::close)
                 .step("state", () -> kept.add(begin(state, runner, disks, all, spec, whole)))
                 .step("overlay", () -> overlays(ready, all))
-                .step(null, () -> ready.forEach(each -> each.standing.require()))
                 .step("flush", () -> flushAhead(runner, disks))
                 .step(
                     "switch",
@@ -156,16 +154,29 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     return kept.getFirst().with(outcome.getFirst());
   }
 
-  private Ready ready(Runner runner, LiveDisk disk) throws IOException {
-    disk.requireShallow(context, runner);
+  /// The books and the VM are asked by the caller's thread alone.
+  private List<Ready> ready(Runner runner, List<LiveDisk> disks) throws IOException {
+    List<LayerRow> active = new ArrayList<>();
+    for (LiveDisk disk : disks) {
+      disk.requireShallow(context, runner);
+      active.add(Layers.active(context, disk.found().disk()));
+    }
+    int tables = runner.vm().flushesBehind() ? 0 : TABLES;
+    return Together.map(places(disks), i -> ready(disks.get(i), active.get(i), tables));
+  }
+
+  private static List<Integer> places(List<?> list) {
+    return IntStream.range(0, list.size()).boxed().toList();
+  }
+
+  /// @param most tables that the overlay gets
+  private Ready ready(LiveDisk disk, LayerRow active, int most) throws IOException {
     PoolSite site = disk.found().site();
-    LayerRow active = Layers.active(context, disk.found().disk());
     Standing standing = Standing.of(context, site, active);
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
-      List<Integer> tables =
-          runner.vm().flushesBehind() ? List.of() : FirstTables.of(layer.storage(), TABLES);
+      List<Integer> tables = most == 0 ? List.of() : FirstTables.of(layer.storage(), most);
       return new Ready(disk, active, standing, layer.info(), tables, context.newId());
     }
   }
@@ -240,8 +251,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
 
   /// Those of a folder share its flush, and the store writes them side by side.
   private static void overlays(List<Ready> ready, List<Taken> all) throws IOException {
-    Together.each(
-        IntStream.range(0, ready.size()).boxed().toList(), i -> overlay(ready.get(i), all.get(i)));
+    Together.each(places(ready), i -> overlay(ready.get(i), all.get(i)));
     LiveDisk.flushFolders(ready.stream().map(Ready::disk).toList());
   }
 
@@ -250,6 +260,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     Qcow2CreateOptions options =
         TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.atRest());
     LayerFiles.make(file, options.withTables(it.tables), it.site().file(it.active));
+    it.standing.require();
   }
 
   private static List<NewLayer> layers(List<Ready> ready) {
@@ -291,15 +302,19 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
         .undone(null, () -> group.letGo(runners, next, thaw))
         .decided(
             () -> group.switched(() -> happened(group, thaw)) && !group.isWorkedWith(steps.site()));
+    Path old = steps.file(it.layer);
     if (steps.recovering()) {
       steps
           .step(null, () -> group.letGo(runners, null, thaw))
           .step(null, () -> group.follow(runners))
-          .step(null, () -> completeState(group, it));
+          .step(null, () -> completeState(group, it))
+          .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label));
+      atRest.end(steps, it.atRest(), () -> NewImage.of(next).size());
+    } else {
+      AtomicLong size = new AtomicLong();
+      steps.stepApart("freeze", () -> size.set(Freezing.freeze(old, it.layer, it.atRest()::label)));
+      atRest.end(steps, it.atRest(), size::get);
     }
-    steps.stepApart(
-        "freeze", () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it.atRest()::label));
-    atRest.end(steps, it.atRest());
   }
 
   /// Before the last intent goes: nobody else would do it after another crash.

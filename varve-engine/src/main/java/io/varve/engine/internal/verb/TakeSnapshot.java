@@ -184,15 +184,20 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       // Of several disks, one may not have been frozen yet.
       steps.step(null, () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it::label));
     }
-    end(steps, it);
+    end(steps, it, () -> NewImage.of(steps.file(it.next)).size());
+  }
+
+  /// Finds the size of the disk.
+  interface Size {
+    long get() throws IOException;
   }
 
   /// The last steps, once the header of the old layer names the snapshot.
-  Steps end(Steps steps, Taken it) {
+  Steps end(Steps steps, Taken it, Size ofDisk) {
     return steps
         .step("protect", () -> LayerFiles.protect(steps.file(it.layer)))
         .commit(() -> {
-          long size = NewImage.of(steps.file(it.next)).size();
+          long size = ofDisk.get();
           return tx -> commit(tx, it, size);
         })
         .frozen(it.layer);
