@@ -62,9 +62,10 @@ final class ServeBench {
       server.errorReader().readLine();
       System.out.println("| | a few layers, or one disk | more | ratio |\n|---|---|---|---|");
       bench.depth(server);
-      bench.clones();
+      bench.clones("new", ", first verbs of the server");
       bench.snapshots();
       bench.groups();
+      bench.clones("later", ", after those verbs");
       bench.manyClones();
       bench.pauses();
       for (NbdClient client : bench.clients) {
@@ -199,7 +200,8 @@ final class ServeBench {
         .sum();
   }
 
-  private void clones() throws IOException {
+  /// The JVM compiles the code of verbs while it runs the first few hundred.
+  private void clones(String prefix, String when) throws IOException {
     NbdClient flat = open("p/flat");
     NbdClient deep = open("p/deep");
     SplittableRandom random = new SplittableRandom(1);
@@ -211,7 +213,7 @@ final class ServeBench {
         String disk = side == 0 ? "flat" : "deep";
         (side == 0 ? flat : deep).write(place(random), block(random));
         String path = "/pools/p/disks/" + disk;
-        String name = disk + "-" + i;
+        String name = prefix + "-" + disk + "-" + i;
         ofSnapshot[side][i] = post(path + "/snapshots/s1/clones", named(name + "-s"));
         ofDisk[side][i] = post(path + "/clones", named(name));
         long start = System.nanoTime();
@@ -219,8 +221,8 @@ final class ServeBench {
         used[side][i] = ofDisk[side][i] + millis(start);
       }
     }
-    row("fast clone of a snapshot", ofSnapshot);
-    row("fast clone of a disk that a client has open", ofDisk);
+    row("fast clone of a snapshot" + when, ofSnapshot);
+    row("fast clone of a disk that a client has open" + when, ofDisk);
     row("the same, until a client of the clone has read", used);
   }
 
