@@ -135,6 +135,17 @@ class CopiesTest {
   }
 
   @Test
+  void aDiskIsSentTwiceWithinOneSecond() throws Exception {
+    here.clockStands();
+    here.write("a", 0, 1, 512);
+    send();
+    here.write("a", 0, 2, 512);
+    send();
+
+    assertThat(there.read("a", 0)).isEqualTo(2);
+  }
+
+  @Test
   void aCopyFollowsFromSnapshotToSnapshot() throws Exception {
     here.write("a", 0, 1, MIB);
     snapshot("one");

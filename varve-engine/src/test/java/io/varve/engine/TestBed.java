@@ -36,6 +36,7 @@ public final class TestBed implements AutoCloseable {
   static final Instant START = Instant.parse("2027-01-15T08:00:00Z");
 
   private final AtomicLong time = new AtomicLong(START.toEpochMilli());
+  private volatile long tick = 1000;
   final Path folder;
   final EngineConfig config;
   final Varve varve;
@@ -57,9 +58,14 @@ public final class TestBed implements AutoCloseable {
 
   private EngineConfig config(Path home, Catalog catalog) {
     return EngineConfig.of(home, catalog)
-        .withClock(() -> Instant.ofEpochMilli(time.addAndGet(1000)))
+        .withClock(() -> Instant.ofEpochMilli(time.addAndGet(tick)))
         .withIds(TestIds.next())
         .withLockWait(Duration.ofMillis(1));
+  }
+
+  /// From now on each look at the clock finds the same time.
+  void clockStands() {
+    tick = 0;
   }
 
   /// Sets the clock ahead, or back.

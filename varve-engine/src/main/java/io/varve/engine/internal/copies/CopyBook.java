@@ -10,6 +10,7 @@ import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.schedule.Rest;
+import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.HoldView;
@@ -67,7 +68,9 @@ final class CopyBook {
       return;
     }
     Instant now = Instant.ofEpochMilli(context.now());
-    String name = NAME.format(now.atZone(context.config().zone()));
+    List<String> names = varve.snapshots().list(disk).stream().map(SnapshotView::name).toList();
+    String name =
+        AutomaticNames.free(NAME.format(now.atZone(context.config().zone())), names::contains);
     SnapshotView taken;
     try {
       taken = varve.snapshots().create(disk, name, SnapshotKindChoice.AUTO);

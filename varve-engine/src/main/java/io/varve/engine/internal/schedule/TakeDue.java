@@ -11,6 +11,7 @@ import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
@@ -37,7 +38,6 @@ import org.jspecify.annotations.Nullable;
 final class TakeDue {
   private static final DateTimeFormatter NAME =
       DateTimeFormatter.ofPattern("'auto-'yyyy-MM-dd-HHmm");
-  private static final int NAMES = 20;
 
   private final Context context;
   private final Varve varve;
@@ -126,20 +126,12 @@ final class TakeDue {
   }
 
   private String freeName(Unit unit, Instant now) {
-    String wanted = NAME.format(now.atZone(context.config().zone()));
-    for (int i = 1; i < NAMES; i++) {
-      String name = i == 1 ? wanted : wanted + "-" + i;
-      boolean free =
-          context.read(tx ->
-              unit.disks().stream()
-                  .allMatch(disk ->
-                      tx.snapshots(disk.disk().id()).stream()
-                          .noneMatch(row -> row.name().equals(name))));
-      if (free) {
-        return name;
-      }
-    }
-    return wanted;
+    return AutomaticNames.free(
+        NAME.format(now.atZone(context.config().zone())),
+        name ->
+            context.read(tx ->
+                unit.disks().stream()
+                    .anyMatch(disk -> tx.snapshot(disk.disk().id(), name).isPresent())));
   }
 
   private void take(Unit unit, String name, Map<UUID, UUID> taken) {

@@ -61,9 +61,14 @@ public final class AutomaticNames {
   private static String free(String stem, Instant now, Predicate<String> taken) {
     String stamp = "-" + STAMP.format(now);
     String cut = stem.substring(0, Math.min(stem.length(), LONGEST_NAME - stamp.length() - 4));
-    String name = cut + stamp;
+    return free(cut + stamp, taken);
+  }
+
+  /// The name itself, or with the first number behind it that makes it free.
+  public static String free(String wanted, Predicate<String> taken) {
+    String name = wanted;
     for (int i = 2; taken.test(name); i++) {
-      name = cut + stamp + "-" + i;
+      name = wanted + "-" + i;
     }
     return name;
   }
