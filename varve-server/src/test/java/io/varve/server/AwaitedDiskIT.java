@@ -12,12 +12,16 @@ import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.server.disk.ClientNotes;
+import io.varve.server.disk.LeftWrites;
 import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -131,7 +135,7 @@ class AwaitedDiskIT {
 
   /// The first clone that is opened finishes the snapshot of both, and touches their layers.
   @Test
-  void theRecoveryOfOneCloneCostsNoOtherItsWrites() throws Exception {
+  void killsDuringTheRecoveryOfTwoClonesCostNoneItsWrites() throws Exception {
     List<String> clones = List.of("x", "y");
     bed.verbs.clones().fast(at("a"), clones);
     ServerProcess first = process();
@@ -156,6 +160,32 @@ class AwaitedDiskIT {
 
     isRefused(() -> snapshot(bed.verbs, "a"), "was killed");
 
+    assertThat(killNextServersAtEachStep()).isGreaterThan(3);
     requirePutBack(clones);
+    assertThat(snapshots("x")).isOne();
+  }
+
+  /// Each server gets one step of the recovery further than the last. Returns how many have died.
+  private int killNextServersAtEachStep() throws IOException {
+    Set<String> seen = new HashSet<>();
+    StepHook dies =
+        (_, step) -> {
+          if (seen.add(step + snapshots("x") + snapshots("y"))) {
+            throw new InternalError("killed");
+          }
+        };
+    while (true) {
+      try (Varve engine = bed.engine(dies)) {
+        new LeftWrites(engine, new ClientNotes(bed.sockets, bed.home), System.err::println)
+            .putBack();
+        return seen.size();
+      } catch (InternalError _) {
+        // The next one goes on.
+      }
+    }
+  }
+
+  private int snapshots(String disk) {
+    return bed.verbs.snapshots().list(at(disk)).size();
   }
 }

@@ -114,7 +114,7 @@ final class UnflushedWrites implements Closeable {
   void snapshotTaken(long turn) throws IOException {
     durable = null;
     int first = number(disk.top());
-    Files.writeString(about, LeftWrites.FROM + first + "\n", StandardOpenOption.APPEND);
+    Files.writeString(about, NotedLayers.FROM + first + "\n", StandardOpenOption.APPEND);
     notes.flushed(turn);
   }
 

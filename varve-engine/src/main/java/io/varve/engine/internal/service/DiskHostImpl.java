@@ -85,6 +85,14 @@ final class DiskHostImpl implements DiskHost {
   }
 
   @Override
+  public boolean hasUnfinishedVerb(DiskAddress disk) {
+    return Problems.guard(() -> {
+      Resolver.Found found = parts.resolver().disk(disk);
+      return parts.journal().hasIntents(found.site(), found.disk().family());
+    });
+  }
+
+  @Override
   public HeldDisk open(DiskAddress source) {
     HeldDiskImpl disk = WaitingClients.asServer(() -> openBesideJobs(source));
     UUID unmapped = disk.opened().unmapped();
