@@ -42,11 +42,14 @@ class KilledServerIT {
         }
         client.run("write -z 64k 64k");
         client.run("write -P 77 300k 1M");
+        // Zeros and data side by side must not become one write.
+        client.run("write -P 78 128k 4k");
         first.kill();
         try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
           assertThat(next.said).anyMatch(line -> line.contains("put back"));
           client.run("read -P 0 64k 64k");
           client.run("read -P 1 0 64k");
+          client.run("read -P 78 128k 4k");
           client.run("read -P 2 200k 5k");
           client.run("read -P 77 300k 1M");
           client.run("read -P 29 2900k 5k");

@@ -31,9 +31,9 @@ final class LeftCopy {
 
   private LeftCopy() {}
 
-  /// What these changes take in it.
+  /// What these changes take in it, at most.
   static long bytes(List<Note> changes) {
-    return changes.stream().mapToLong(each -> HEAD + (each.host() < 0 ? 0 : each.length())).sum();
+    return changes.stream().mapToLong(each -> HEAD + (each.isZero() ? 0 : each.length())).sum();
   }
 
   /// The file gets its name once it is whole.
@@ -47,11 +47,16 @@ final class LeftCopy {
     Map<Integer, Source> sources = new HashMap<>();
     try (DataOutputStream to =
         new DataOutputStream(new BufferedOutputStream(Files.newOutputStream(part), PIECE))) {
-      for (Note each : changes) {
-        to.writeLong(each.offset());
-        to.writeLong(each.length());
-        to.writeLong(each.host() < 0 ? 0 : 1);
-        if (each.host() >= 0) {
+      int headed = 0;
+      for (int i = 0; i < changes.size(); i++) {
+        Note each = changes.get(i);
+        if (i == headed) {
+          headed = endOfNeighbours(changes, i);
+          to.writeLong(each.offset());
+          to.writeLong(changes.get(headed - 1).end() - each.offset());
+          to.writeLong(each.isZero() ? 0 : 1);
+        }
+        if (!each.isZero()) {
           Source from = sources.get(each.layer());
           if (from == null) {
             from = new Source(layers.get(each.layer()));
@@ -66,6 +71,17 @@ final class LeftCopy {
       }
     }
     Files.move(part, copy, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /// The index behind the changes that continue the first one without a gap. They become one.
+  private static int endOfNeighbours(List<Note> changes, int first) {
+    int end = first + 1;
+    while (end < changes.size()
+        && changes.get(end).offset() == changes.get(end - 1).end()
+        && changes.get(end).isZero() == changes.get(first).isZero()) {
+      end++;
+    }
+    return end;
   }
 
   /// The file of a layer.
@@ -92,13 +108,12 @@ final class LeftCopy {
     }
   }
 
-  /// Makes the changes in their order, and returns their number.
-  static long writeInto(Path copy, Chain disk) throws IOException {
-    long writes = 0;
+  /// Makes the changes in their order.
+  static void writeInto(Path copy, Chain disk) throws IOException {
     byte[] piece = new byte[PIECE];
     try (DataInputStream from =
         new DataInputStream(new BufferedInputStream(Files.newInputStream(copy), PIECE))) {
-      for (long left = Files.size(copy); left > 0; left -= HEAD, writes++) {
+      for (long left = Files.size(copy); left > 0; left -= HEAD) {
         long offset = from.readLong();
         long length = from.readLong();
         if (from.readLong() == 0) {
@@ -113,6 +128,5 @@ final class LeftCopy {
         left -= length;
       }
     }
-    return writes;
   }
 }

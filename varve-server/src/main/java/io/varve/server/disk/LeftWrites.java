@@ -144,8 +144,10 @@ public final class LeftWrites {
     // The lock keeps writers away until the copy is whole.
     try (var _ = FileStorage.open(noted.last(), FileAccess.READ_ONLY, LockMode.SHARED_READER)) {
       if (noted.isUntouchedSince(NoteFile.lastAlive(clients.file(key, NOTES)))) {
-        Path copy = clients.copies().choose(key, LeftCopy.bytes(changes));
-        LeftCopy.make(changes, noted.layers(), copy);
+        // In the order of the disk, neighbours become one write, and the store flushes long runs.
+        List<Note> latest = LatestChanges.of(changes);
+        Path copy = clients.copies().choose(key, LeftCopy.bytes(latest));
+        LeftCopy.make(latest, noted.layers(), copy);
       }
     }
   }
@@ -163,7 +165,8 @@ public final class LeftWrites {
   private void write(DiskHost.Known disk, NotedLayers noted) throws IOException {
     String key = disk.key();
     Path copy = clients.copies().find(key);
-    if (copy == null && changes(key, noted).isEmpty()) {
+    int writes = changes(key, noted).size();
+    if (copy == null && writes == 0) {
       return;
     }
     // Without a copy too: the layers of a pool that is away must not count as changed.
@@ -171,14 +174,14 @@ public final class LeftWrites {
       if (copy == null || !(noted.endsWith(held) || noted.endsBeneath(held))) {
         log.accept(
             "%s was changed since its server was killed: left out %s that no client had flushed"
-                .formatted(disk.address(), Count.of(changes(key, noted).size(), "write")));
+                .formatted(disk.address(), Count.of(writes, "write")));
         return;
       }
       if (!noted.endsWith(held)) {
         // After another kill this layer may not be empty any more.
         Files.writeString(clients.about(key), held.file() + "\n", StandardOpenOption.APPEND);
       }
-      long writes = LeftCopy.writeInto(copy, held.chain());
+      LeftCopy.writeInto(copy, held.chain());
       held.chain().flush();
       log.accept(
           "%s: put back %s that its clients had not flushed"

@@ -69,7 +69,15 @@ final class NoteFile implements Closeable {
   ///
   /// @param host where its data lies in the layer's file; below zero if it reads as zero
   /// @param layer number of the layer
-  record Note(long offset, long length, long host, int layer) {}
+  record Note(long offset, long length, long host, int layer) {
+    long end() {
+      return offset + length;
+    }
+
+    boolean isZero() {
+      return host < 0;
+    }
+  }
 
   private NoteFile(FileStorage file, long mostBytes) throws IOException {
     this.file = file;
