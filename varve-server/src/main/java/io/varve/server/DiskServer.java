@@ -16,8 +16,8 @@ import io.varve.server.disk.DiskOrders;
 import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestResets;
 import io.varve.server.disk.GuestReverts;
-import io.varve.server.disk.LeftWrites;
 import io.varve.server.disk.Offers;
+import io.varve.server.disk.PutBacks;
 import io.varve.server.disk.ServedDisks;
 import io.varve.server.http.HttpListener;
 import java.io.Closeable;
@@ -48,6 +48,7 @@ public final class DiskServer implements Closeable {
   private final Path socket;
   private final Upkeep upkeep;
   private final ClientNotes clients;
+  private final PutBacks putBacks;
   private final ServedDisks served;
   private final Locks locks;
 
@@ -59,9 +60,11 @@ public final class DiskServer implements Closeable {
       Path socket,
       Upkeep upkeep,
       ClientNotes clients,
+      PutBacks putBacks,
       ServedDisks served,
       Locks locks) {
     this.clients = clients;
+    this.putBacks = putBacks;
     this.served = served;
     this.locks = locks;
     this.upkeep = upkeep;
@@ -109,12 +112,13 @@ public final class DiskServer implements Closeable {
     }
     putBackElsewhere(varve, host.announced(), options);
     ClientNotes clients = new ClientNotes(options.folder(), options.home());
-    if (new LeftWrites(varve, clients, options.log()).putBack()) {
+    PutBacks putBacks = PutBacks.prepare(varve, clients, options.log());
+    if (putBacks.isEmpty()) {
       clients.deleteCopies();
     }
     GuestHost guests = GuestHost.of(varve);
     GuestResets resets = new GuestResets(options.folder());
-    ServedDisks served = new ServedDisks(varve, offers, clients, resets, disks);
+    ServedDisks served = new ServedDisks(varve, offers, clients, putBacks, resets, disks);
     NbdServer nbd =
         NbdServer.start(
             ServerOptions.unix(disks)
@@ -139,17 +143,20 @@ public final class DiskServer implements Closeable {
                   commands,
                   verbs));
       host.announce(address(disks));
+      served.beginPutBacks();
       return new DiskServer(
           host,
           places,
           nbd,
           api,
           disks,
-          Upkeep.start(served, places, reverts, verbs, options),
+          Upkeep.start(served, places, reverts, putBacks, verbs, options),
           clients,
+          putBacks,
           served,
           locks);
     } catch (IOException | RuntimeException e) {
+      putBacks.end();
       nbd.close();
       throw e;
     }
@@ -186,7 +193,7 @@ public final class DiskServer implements Closeable {
       return;
     }
     try (ServerLock _ = ServerLock.take(last, "End it, then start this one.")) {
-      if (!new LeftWrites(varve, left, options.log()).putBack()) {
+      if (!PutBacks.prepare(varve, left, options.log()).run()) {
         throw new BusyException(
             ProblemCode.BUSY,
             "clients of the last server had written what cannot be put back yet",
@@ -230,6 +237,11 @@ public final class DiskServer implements Closeable {
     served.runJobs(log);
   }
 
+  /// Returns once the writes that a killed server has left are put back, or cannot be.
+  void awaitPutBacks() {
+    putBacks.ended().join();
+  }
+
   /// Where NBD clients connect.
   public Path socket() {
     return socket;
@@ -247,6 +259,7 @@ public final class DiskServer implements Closeable {
   /// server.
   @Override
   public void close() throws IOException {
+    awaitPutBacks();
     upkeep.end();
     clients.serverEnds();
     try (locks;

@@ -3,6 +3,7 @@ package io.varve.server;
 
 import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestReverts;
+import io.varve.server.disk.PutBacks;
 import io.varve.server.disk.ServedDisks;
 import java.io.IOException;
 import java.time.Duration;
@@ -19,7 +20,8 @@ final class Upkeep {
 
   private final CountDownLatch ending = new CountDownLatch(1);
 
-  /// For the disks of guests that may come back. A verb of another program may hold one for long.
+  /// For the disks of guests that may come back. A put-back, or a verb of another program, may hold
+  /// one for long.
   private static final Duration LONGEST_START = Duration.ofSeconds(3);
 
   private final CompletableFuture<Boolean> begun = new CompletableFuture<>();
@@ -49,13 +51,18 @@ final class Upkeep {
       ServedDisks disks,
       ExportPlaces places,
       GuestReverts reverts,
+      PutBacks putBacks,
       RunningVerbs verbs,
       ServeOptions options) {
     Upkeep upkeep = new Upkeep(disks, places, reverts, verbs, options);
     Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::lives));
     upkeep.guests.start();
     upkeep.jobs.start();
-    upkeep.begun.completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS).join();
+    upkeep
+        .begun
+        .thenCompose(_ -> putBacks.ended())
+        .completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS)
+        .join();
     return upkeep;
   }
 

@@ -13,7 +13,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.server.disk.ClientNotes;
-import io.varve.server.disk.LeftWrites;
+import io.varve.server.disk.PutBacks;
 import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -176,8 +176,7 @@ class AwaitedDiskIT {
         };
     while (true) {
       try (Varve engine = bed.engine(dies)) {
-        new LeftWrites(engine, new ClientNotes(bed.sockets, bed.home), System.err::println)
-            .putBack();
+        PutBacks.prepare(engine, new ClientNotes(bed.sockets, bed.home), System.err::println).run();
         return seen.size();
       } catch (InternalError _) {
         // The next one goes on.

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.DiskHost;
 import io.varve.server.disk.ClientNotes;
-import io.varve.server.disk.LeftWrites;
+import io.varve.server.disk.PutBacks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +48,7 @@ class PutBackIT {
   }
 
   private boolean putBack(Consumer<String> lines) throws IOException {
-    return new LeftWrites(bed.verbs, new ClientNotes(bed.sockets, bed.home), lines).putBack();
+    return PutBacks.prepare(bed.verbs, new ClientNotes(bed.sockets, bed.home), lines).run();
   }
 
   private Path beside(String suffix) {

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /// A server with a pool `p` in a temporary folder, and a second engine beside it: another program
 /// with the same home.
@@ -100,6 +101,10 @@ final class ServerBed implements AutoCloseable {
   DiskServer serving(Varve engine, String... words) throws IOException {
     return start(
         engine, new ServeOptions(sockets, home, null, System.err::println, List.of(words)));
+  }
+
+  DiskServer logging(Consumer<String> log) throws IOException {
+    return start(own, new ServeOptions(sockets, home, null, log));
   }
 
   /// Ends the server; another one may take its place.

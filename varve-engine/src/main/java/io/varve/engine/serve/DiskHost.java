@@ -25,6 +25,10 @@ public interface DiskHost {
   /// disk alone then, although a server runs.
   String OWED = ".owed";
 
+  /// A second file of that disk, while the next server puts it in order. That server listens
+  /// meanwhile, and verbs leave the disk alone.
+  String PUTTING = ".putting";
+
   /// The name of the socket for clients, beside that of the API.
   String NBD_SOCKET = "nbd.sock";
 

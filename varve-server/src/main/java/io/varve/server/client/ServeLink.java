@@ -52,6 +52,12 @@ public final class ServeLink implements VmLink {
         LockSupport.parkNanos(BETWEEN_LOOKS.toNanos());
         server.refresh();
       }
+      if (server.lacksAny()) {
+        // Else a snapshot or a revert of the VM would leave that disk out.
+        throw new VmException(
+            "varve serve has just started, and has not opened all disks of the VM yet",
+            "Try again in a moment.");
+      }
       if (!only.isEmpty() && server.disks().isEmpty()) {
         throw new VmGoneException("no client of the server has " + String.join(", ", only), null);
       }

@@ -22,7 +22,9 @@ public final class ClientNotes {
 
   private final Path folder;
   private final CopyPlaces copies;
-  private final long since = System.nanoTime();
+
+  /// When the last disk was added to those that are awaited. Guarded by this.
+  private long since;
 
   /// Disks whose clients may come back. Guarded by this.
   private final Set<String> awaited = new HashSet<>();
@@ -88,6 +90,7 @@ public final class ClientNotes {
   synchronized void await(String key) throws IOException {
     hold(key);
     awaited.add(key);
+    since = System.nanoTime();
   }
 
   /// The same without an end: until [#begin] or [#end].

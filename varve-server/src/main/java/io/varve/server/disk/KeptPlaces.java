@@ -98,9 +98,14 @@ final class KeptPlaces {
 
   private void openAll() throws IOException {
     for (String key : awaited) {
-      if (!resets.keeps(key)) {
-        keep(key, started);
-      }
+      keepFromLastServer(key);
+    }
+  }
+
+  /// For a disk that a guest had from the last server, once all its writes are in it.
+  void keepFromLastServer(String key) throws IOException {
+    if (!resets.keeps(key)) {
+      keep(key, started);
     }
   }
 

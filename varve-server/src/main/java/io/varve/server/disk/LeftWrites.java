@@ -2,7 +2,6 @@
 package io.varve.server.disk;
 
 import io.varve.engine.BusyException;
-import io.varve.engine.Varve;
 import io.varve.engine.model.Count;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
@@ -14,13 +13,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Puts back what clients had written and not flushed when the last server was killed: see
-/// [UnflushedWrites]. Order:
+/// [UnflushedWrites]. [PutBacks] decides when. Order:
 ///
 /// 1. the data is copied out of the layers, if their times show no write since the kill
 /// 2. the copy gets its name: from here on the server may touch the layers
@@ -29,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// 5. the text file of the disk is emptied, and then the copy and the notes go
 ///
 /// Each step can be repeated. Nothing is put back into a disk that has gone another way since.
-public final class LeftWrites {
+final class LeftWrites {
   static final String NOTES = ".notes";
 
   /// Each waits five seconds for a lock.
@@ -39,49 +37,10 @@ public final class LeftWrites {
   private final ClientNotes clients;
   private final Consumer<String> log;
 
-  /// @param clients as the last server has left them
-  public LeftWrites(Varve varve, ClientNotes clients, Consumer<String> log) {
-    this.host = DiskHost.of(varve);
+  LeftWrites(DiskHost host, ClientNotes clients, Consumer<String> log) {
+    this.host = host;
     this.clients = clients;
     this.log = log;
-  }
-
-  /// Before any client comes. False if something could not be put back.
-  public boolean putBack() throws IOException {
-    List<String> keys = clients.keys();
-    // Opening one disk may finish a snapshot of another, and touch its layer.
-    List<String> ready =
-        each(
-            keys,
-            key -> {
-              tryAgain(key);
-              if (isCutShort(key)) {
-                copy(key);
-              }
-            });
-    return each(ready, this::putBack).size() == keys.size();
-  }
-
-  private interface Step {
-    void on(String key) throws IOException;
-  }
-
-  /// Returns the disks for which the step has worked.
-  private List<String> each(List<String> keys, Step step) throws IOException {
-    List<String> done = new ArrayList<>();
-    for (String key : keys) {
-      try {
-        step.on(key);
-        done.add(key);
-      } catch (IOException | RuntimeException e) {
-        // The notes stay, and keep the disk from clients and verbs: the next start tries again.
-        Files.write(clients.file(key, DiskHost.OWED), new byte[0]);
-        log.accept(
-            "%s: what clients had written cannot be put back: %s"
-                .formatted(name(key), e.getMessage()));
-      }
-    }
-    return done;
   }
 
   /// The lines of a disk's text file; none where the host has been restarted since.
@@ -97,7 +56,7 @@ public final class LeftWrites {
   }
 
   /// A server that gave up may have left its copy. A VM may have written to the file since then.
-  private void tryAgain(String key) throws IOException {
+  void tryAgain(String key) throws IOException {
     Path owed = clients.file(key, DiskHost.OWED);
     NotedLayers noted = noted(key);
     if (noted != null
@@ -108,8 +67,25 @@ public final class LeftWrites {
     Files.deleteIfExists(owed);
   }
 
-  private boolean isCutShort(String key) throws IOException {
-    return noted(key) != null && host.hasUnfinishedVerb(find(key).address());
+  /// About what the copy of the disk takes; 0 if there is nothing to put back.
+  long bytes(String key) throws IOException {
+    NotedLayers noted = noted(key);
+    if (noted == null) {
+      return 0;
+    }
+    // The notes of a disk whose pool is away have to stay.
+    find(key);
+    Path copy = clients.copies().find(key);
+    return copy == null ? LeftCopy.bytes(changes(key, noted)) : Files.size(copy);
+  }
+
+  boolean hasUnfinishedVerb(String key) throws IOException {
+    return host.hasUnfinishedVerb(find(key).address());
+  }
+
+  /// Called once the disk and its relatives have their copies.
+  void finishVerb(String key) throws IOException {
+    open(find(key)).close();
   }
 
   private DiskHost.Known find(String key) throws IOException {
@@ -120,11 +96,6 @@ public final class LeftWrites {
     return disk;
   }
 
-  private String name(String key) {
-    DiskHost.Known disk = host.find(key);
-    return disk == null ? key : disk.address().toString();
-  }
-
   private List<Note> changes(String key, NotedLayers noted) throws IOException {
     return NoteFile.read(clients.file(key, NOTES)).stream()
         .filter(each -> each.layer() >= noted.from())
@@ -132,7 +103,7 @@ public final class LeftWrites {
   }
 
   /// Makes no copy where nothing was written, or a layer was touched since the kill.
-  private void copy(String key) throws IOException {
+  void copy(String key) throws IOException {
     NotedLayers noted = noted(key);
     if (noted == null || clients.copies().find(key) != null) {
       return;
@@ -152,7 +123,7 @@ public final class LeftWrites {
     }
   }
 
-  private void putBack(String key) throws IOException {
+  void putBack(String key) throws IOException {
     NotedLayers noted = noted(key);
     if (noted != null) {
       DiskHost.Known disk = find(key);
@@ -166,9 +137,6 @@ public final class LeftWrites {
     String key = disk.key();
     Path copy = clients.copies().find(key);
     int writes = changes(key, noted).size();
-    if (copy == null && writes == 0) {
-      return;
-    }
     // Without a copy too: the layers of a pool that is away must not count as changed.
     try (HeldDisk held = open(disk)) {
       if (copy == null || !(noted.endsWith(held) || noted.endsBeneath(held))) {
@@ -190,7 +158,7 @@ public final class LeftWrites {
   }
 
   /// The text file comes first: with it and no copy, the next server would log the writes as lost.
-  private void forget(String key) throws IOException {
+  void forget(String key) throws IOException {
     if (lines(key).isEmpty()) {
       Files.deleteIfExists(clients.about(key));
     } else {
@@ -198,6 +166,7 @@ public final class LeftWrites {
     }
     clients.copies().delete(key);
     Files.deleteIfExists(clients.file(key, NOTES));
+    Files.deleteIfExists(clients.file(key, DiskHost.PUTTING));
   }
 
   /// A snapshot may still have the disk's lock: it waits in vain for the guest to freeze or thaw.

@@ -35,6 +35,7 @@ public final class ServedDisks implements Exports {
   private final DiskHost host;
   private final Offers offers;
   private final ClientNotes notes;
+  private final PutBacks putBacks;
   private final GuestResets resets;
   private final KeptPlaces places;
   private final PausedGuests paused;
@@ -45,12 +46,19 @@ public final class ServedDisks implements Exports {
 
   /// @param resets whose disks nobody gets
   /// @param socket where clients ask for disks
-  public ServedDisks(Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket)
+  public ServedDisks(
+      Varve varve,
+      Offers offers,
+      ClientNotes notes,
+      PutBacks putBacks,
+      GuestResets resets,
+      Path socket)
       throws IOException {
     this.processes = new ClientProcesses(socket);
     this.former = new FormerClients(varve, this, processes, socket);
     this.places = new KeptPlaces(varve, this, notes, resets, processes, socket);
     this.paused = new PausedGuests(GuestHost.of(varve), socket, this::use);
+    this.putBacks = putBacks;
     this.resets = resets;
     this.notes = notes;
     this.varve = varve;
@@ -72,6 +80,7 @@ public final class ServedDisks implements Exports {
   @Override
   public Opened open(String name, Peer peer) throws IOException {
     DiskHost.Known known = find(name);
+    awaitWrites(known.key());
     if (resets.keeps(known.key())) {
       long size = varve.disks().show(known.address().diskOnly()).size();
       return new Opened(deadEnd(known.key()), new DeadEnd(size));
@@ -153,6 +162,16 @@ public final class ServedDisks implements Exports {
         () -> leave(disk));
   }
 
+  /// Begins to put back the writes that a killed server has left; see [PutBacks].
+  public void beginPutBacks() {
+    putBacks.begin(places::keepFromLastServer);
+  }
+
+  /// Returns once the put-back of this disk has ended, if it has one.
+  void awaitWrites(String key) {
+    putBacks.await(key);
+  }
+
   /// Keeps disks for guests that may come back; see [KeptPlaces].
   public void keepPlaces() throws IOException {
     places.look();
@@ -160,10 +179,11 @@ public final class ServedDisks implements Exports {
 
   /// True until the disks of guests that may come back are open.
   boolean isBeginning() {
-    return !places.isReady();
+    return !places.isReady() || !putBacks.ended().isDone();
   }
 
   void keepPlace(String key) throws IOException {
+    awaitWrites(key);
     places.keep(key);
   }
 

@@ -82,6 +82,7 @@ final class UnflushedWrites implements Closeable {
     }
     clients.copies().delete(key);
     Files.deleteIfExists(clients.file(key, DiskHost.OWED));
+    Files.deleteIfExists(clients.file(key, DiskHost.PUTTING));
     // Both halves of the notes fit into half of the room.
     this.notes = NoteFile.create(file, Math.max(LEAST_BYTES, clients.copies().room() / 4));
     try {

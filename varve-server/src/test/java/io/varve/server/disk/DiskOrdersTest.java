@@ -40,11 +40,13 @@ class DiskOrdersTest {
     Path socket = folder.resolve("nbd");
     try (Varve varve = Varve.open(EngineConfig.of(folder, new MemoryCatalog()))) {
       varve.pools().create(PoolSpec.virtual("p", folder.resolve("p")));
+      ClientNotes notes = new ClientNotes(folder, folder);
       ServedDisks disks =
           new ServedDisks(
               varve,
               Offers.read(folder.resolve("served")),
-              new ClientNotes(folder, folder),
+              notes,
+              PutBacks.prepare(varve, notes, System.err::println),
               new GuestResets(folder),
               socket);
       DiskOrders.Switch a = prepare(varve, disks, "a");

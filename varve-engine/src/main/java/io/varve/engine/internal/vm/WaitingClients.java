@@ -58,13 +58,24 @@ public final class WaitingClients {
           throw killed();
         }
         lives = true;
+        // Asked last: the server makes this file before it listens.
+        if (!AS_SERVER.isBound() && Files.exists(socket.resolveSibling(disk + DiskHost.PUTTING))) {
+          throw putting();
+        }
       }
     }
   }
 
-  /// Runs a call of the server itself. It opens disks before it listens, to put writes back.
+  /// Runs a call of the server itself. It opens a disk that waits, to put its writes back.
   public static <T> T asServer(Supplier<T> call) {
     return ScopedValue.where(AS_SERVER, true).call(call::get);
+  }
+
+  private static BusyException putting() {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "varve serve is putting back what a VM had written to this disk before a kill",
+        "Try again in a moment.");
   }
 
   private static BusyException owed(Path note) {
