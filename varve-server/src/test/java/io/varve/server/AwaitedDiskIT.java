@@ -3,6 +3,7 @@ package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.BusyException;
@@ -91,6 +92,50 @@ class AwaitedDiskIT {
     bed.verbs.jobs().cancel(job);
 
     requirePutBack(List.of("a"));
+  }
+
+  /// After a flush the file counts clusters ahead of use. A repair would take them for leaked.
+  @Test
+  void theDoctorLeavesUnflushedWritesInTheirClusters() throws IOException {
+    KilledState killed;
+    try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
+      client.run("write -P 1 0 64k");
+      client.run("flush");
+      client.run("write -P 3 7M 64k");
+      killed = new KilledState(bed, "a");
+    }
+    bed.end();
+    killed.restore();
+
+    bed.verbs.upkeep().doctor("p", new DoctorSpec(true, true));
+
+    requirePutBack(List.of("a"));
+  }
+
+  /// The job has found no killed server when it began. The kill frees the layer, and it gets that.
+  @Test
+  void aKillRightBeforeAFlattenTakesItsLayerLeavesItAlone() throws IOException {
+    bed.verbs.data().write(at("a"), 0, new ByteArrayInputStream(new byte[] {1}), 1);
+    bed.verbs.clones().fast(at("a"), List.of("c"));
+    KilledState killed;
+    try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
+      client.run("write -P 3 7M 64k");
+      killed = new KilledState(bed, "c");
+    }
+    bed.end();
+    String job = bed.verbs.clones().flatten(at("c")).toString();
+    StepHook kills =
+        (_, step) -> {
+          if (step.equals("claim")) {
+            assertThatCode(killed::restore).doesNotThrowAnyException();
+          }
+        };
+
+    try (Varve other = bed.engine(kills)) {
+      assertThat(other.jobs().run(job).reason()).contains("was killed");
+    }
+
+    requirePutBack(List.of("c"));
   }
 
   private String halfAMergeIntoTheActiveLayer() throws Exception {
