@@ -26,7 +26,7 @@ public final class Freezing extends ForwardingStorage {
   }
 
   /// Gives the layer a frozen role, then takes the permission to write from its file. Returns the
-  /// size of its disk. After a crash [LayerFiles#relabel] does the rest.
+  /// size of its disk. After a crash the mode is no proof of a durable header.
   public static long freeze(Path file, UUID id, UnaryOperator<VarveIdentity> role)
       throws IOException {
     Freezing storage = new Freezing(LayerFiles.unfrozen(file, LockMode.FILLER));

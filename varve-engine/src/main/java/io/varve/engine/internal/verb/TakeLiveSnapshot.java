@@ -308,7 +308,9 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
           .step(null, () -> group.letGo(runners, null, thaw))
           .step(null, () -> group.follow(runners))
           .step(null, () -> completeState(group, it))
-          .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label));
+          .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label))
+          // The verb may have died between the new mode and its flush.
+          .step(null, () -> LayerFiles.freeze(old));
       atRest.end(steps, it.atRest(), () -> NewImage.of(next).size());
     } else {
       AtomicLong size = new AtomicLong();
