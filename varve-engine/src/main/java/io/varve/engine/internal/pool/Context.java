@@ -31,7 +31,10 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   }
 
   public UUID newId() {
-    return config.ids().get();
+    // The caller's supplier need not be safe for the threads of one verb.
+    synchronized (config) {
+      return config.ids().get();
+    }
   }
 
   /// Marks a step of a journaled verb.

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// there. The files of a long chain are looked at while the caller waits for its own writes, so
 /// that a snapshot takes no longer for the thousand beneath it.
 ///
-/// **Threads.** One.
+/// **Threads.** One at a time.
 public final class Standing {
   private final Context context;
   private final PoolSite site;

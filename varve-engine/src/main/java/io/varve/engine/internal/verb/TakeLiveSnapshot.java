@@ -154,15 +154,16 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     return kept.getFirst().with(outcome.getFirst());
   }
 
-  /// The books and the VM are asked by the caller's thread alone.
+  /// The caller's thread alone asks the books and the VM, and draws ids.
   private List<Ready> ready(Runner runner, List<LiveDisk> disks) throws IOException {
     List<LayerRow> active = new ArrayList<>();
+    List<UUID> next = disks.stream().map(_ -> context.newId()).toList();
     for (LiveDisk disk : disks) {
       disk.requireShallow(context, runner);
       active.add(Layers.active(context, disk.found().disk()));
     }
     int tables = runner.vm().flushesBehind() ? 0 : TABLES;
-    return Together.map(places(disks), i -> ready(disks.get(i), active.get(i), tables));
+    return Together.map(places(disks), i -> ready(disks.get(i), active.get(i), next.get(i), tables));
   }
 
   private static List<Integer> places(List<?> list) {
@@ -170,14 +171,14 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
   }
 
   /// @param most tables that the overlay gets
-  private Ready ready(LiveDisk disk, LayerRow active, int most) throws IOException {
+  private Ready ready(LiveDisk disk, LayerRow active, UUID next, int most) throws IOException {
     PoolSite site = disk.found().site();
     Standing standing = Standing.of(context, site, active);
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
       List<Integer> tables = most == 0 ? List.of() : FirstTables.of(layer.storage(), most);
-      return new Ready(disk, active, standing, layer.info(), tables, context.newId());
+      return new Ready(disk, active, standing, layer.info(), tables, next);
     }
   }
 
