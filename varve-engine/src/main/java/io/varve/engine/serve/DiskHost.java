@@ -52,8 +52,8 @@ public interface DiskHost {
   /// The files that disks write to, as their pools have them noted. No file is looked at.
   List<Path> files(List<DiskAddress> disks);
 
-  /// True if a verb on this disk or a relative is under way, or was cut short. [#open] finishes the
-  /// latter, and may change the layers of each of these disks.
+  /// True if a verb on this disk is under way, or was cut short. [#open] of this disk or of a
+  /// relative finishes the latter, and may change this disk's layers.
   boolean hasUnfinishedVerb(DiskAddress disk);
 
   /// Opens a disk for writing, or a snapshot for reading. Its file is locked as by a VM until the

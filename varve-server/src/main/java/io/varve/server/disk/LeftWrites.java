@@ -83,7 +83,7 @@ final class LeftWrites {
     return host.hasUnfinishedVerb(find(key).address());
   }
 
-  /// Called once the disk and its relatives have their copies.
+  /// Called once all disks with an unfinished verb have their copies.
   void finishVerb(String key) throws IOException {
     open(find(key)).close();
   }

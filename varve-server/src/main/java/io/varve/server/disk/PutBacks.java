@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 /// Decides when each disk gets its [LeftWrites], and makes its clients wait until then. The server
 /// gives other disks to their clients meanwhile. [DiskHost#PUTTING] keeps verbs away.
 ///
-/// The disks take turns, so that one copy at a time needs room. The smallest copy comes first.
+/// The disks take turns, so that few copies need room at a time. The smallest copy comes first.
 ///
 /// **Threads.** One prepares and begins; any may wait.
 public final class PutBacks {

@@ -301,6 +301,12 @@ public final class Journal {
     own.forget(row.id());
   }
 
+  /// True if a verb on this very disk is under way, or was cut short.
+  public boolean hasIntentOn(PoolSite site, UUID family, UUID disk) {
+    return context.read(tx -> tx.intents(site.row().id(), family)).stream()
+        .anyMatch(row -> disk.toString().equals(Args.decode(row.args()).textOrNull("disk")));
+  }
+
   public boolean hasIntents(PoolSite site, UUID family) {
     return context.read(tx -> !tx.intents(site.row().id(), family).isEmpty());
   }

@@ -88,7 +88,7 @@ final class DiskHostImpl implements DiskHost {
   public boolean hasUnfinishedVerb(DiskAddress disk) {
     return Problems.guard(() -> {
       Resolver.Found found = parts.resolver().disk(disk);
-      return parts.journal().hasIntents(found.site(), found.disk().family());
+      return parts.journal().hasIntentOn(found.site(), found.disk().family(), found.disk().id());
     });
   }
 
