@@ -31,7 +31,7 @@ final class LeftWrites {
   static final String NOTES = ".notes";
 
   /// Each waits five seconds for a lock.
-  private static final int MOST_ATTEMPTS = 6;
+  static final int MOST_ATTEMPTS = 6;
 
   private final DiskHost host;
   private final ClientNotes clients;
@@ -85,7 +85,7 @@ final class LeftWrites {
 
   /// Called once all disks with an unfinished verb have their copies.
   void finishVerb(String key) throws IOException {
-    open(find(key)).close();
+    openPatiently(find(key)).close();
   }
 
   private DiskHost.Known find(String key) throws IOException {
@@ -123,6 +123,7 @@ final class LeftWrites {
     }
   }
 
+  /// @throws BusyException if a verb has the lock of the disk's family
   void putBack(String key) throws IOException {
     NotedLayers noted = noted(key);
     if (noted != null) {
@@ -138,7 +139,7 @@ final class LeftWrites {
     Path copy = clients.copies().find(key);
     int writes = changes(key, noted).size();
     // Without a copy too: the layers of a pool that is away must not count as changed.
-    try (HeldDisk held = open(disk)) {
+    try (HeldDisk held = host.open(disk.address())) {
       if (copy == null || !(noted.endsWith(held) || noted.endsBeneath(held))) {
         log.accept(
             "%s was changed since its server was killed: left out %s that no client had flushed"
@@ -170,7 +171,7 @@ final class LeftWrites {
   }
 
   /// A snapshot may still have the disk's lock: it waits in vain for the guest to freeze or thaw.
-  private HeldDisk open(DiskHost.Known disk) {
+  private HeldDisk openPatiently(DiskHost.Known disk) {
     for (int attempt = 1; true; attempt++) {
       try {
         return host.open(disk.address());

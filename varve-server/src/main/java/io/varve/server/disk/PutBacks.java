@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Deque;
+import java.util.ArrayDeque;
+import io.varve.engine.BusyException;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import java.io.IOException;
@@ -21,6 +25,9 @@ import java.util.function.Consumer;
 ///
 /// **Threads.** One prepares and begins; any may wait.
 public final class PutBacks {
+  /// Turns that a disk gets beside a running server. In each it waits five seconds for its lock.
+  private static final int MOST_TURNS = 120;
+
   private final DiskHost host;
   private final ClientNotes clients;
   private final LeftWrites writes;
@@ -98,7 +105,7 @@ public final class PutBacks {
     try {
       step.on(key);
       return true;
-    } catch (IOException | RuntimeException e) {
+    } catch (IOException | RuntimeException | OutOfMemoryError e) {
       failed = true;
       queue.remove(key);
       Files.write(clients.file(key, DiskHost.OWED), new byte[0]);
@@ -112,7 +119,7 @@ public final class PutBacks {
 
   /// Puts all back in this thread. False if something could not be put back.
   public boolean run() {
-    return run(_ -> {});
+    return run(_ -> {}, LeftWrites.MOST_ATTEMPTS);
   }
 
   /// Puts all back in a thread of its own.
@@ -120,16 +127,20 @@ public final class PutBacks {
   /// @param whole hears of each disk that has its writes again, before its clients get it
   void begin(Step whole) {
     if (queue.isEmpty()) {
-      run(whole);
+      run(whole, MOST_TURNS);
     } else {
-      Thread.ofPlatform().daemon().name("put-back").start(() -> run(whole));
+      Thread.ofPlatform().daemon().name("put-back").start(() -> run(whole, MOST_TURNS));
     }
   }
 
-  private boolean run(Step whole) {
+  private boolean run(Step whole, int turns) {
     try {
-      for (String key : List.copyOf(queue)) {
-        putBack(key, whole);
+      List<String> left = List.copyOf(queue);
+      for (int turn = 1; !left.isEmpty(); turn++) {
+        boolean last = turn == turns;
+        List<String> busy = new ArrayList<>();
+        left.forEach(key -> putBack(key, whole, last ? null : busy));
+        left = busy;
       }
       return !failed;
     } finally {
@@ -143,9 +154,14 @@ public final class PutBacks {
     ended.complete(true);
   }
 
-  private void putBack(String key, Step whole) {
+  /// @param busy gets the disk if a verb on a relative is in the way; null in the last turn
+  private void putBack(String key, Step whole, @Nullable List<String> busy) {
     try {
-      if (attempt(key, writes::putBack)) {
+      boolean done = attempt(key, _ -> putBackUnlessBusy(key, busy));
+      if (busy != null && busy.contains(key)) {
+        return;
+      }
+      if (done) {
         whole.on(key);
       }
     } catch (IOException | RuntimeException e) {
@@ -154,6 +170,17 @@ public final class PutBacks {
     CompletableFuture<Boolean> end = waiting.remove(key);
     if (end != null) {
       end.complete(true);
+    }
+  }
+
+  private void putBackUnlessBusy(String key, @Nullable List<String> busy) throws IOException {
+    try {
+      writes.putBack(key);
+    } catch (BusyException e) {
+      if (busy == null) {
+        throw e;
+      }
+      busy.add(key);
     }
   }
 
