@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
+import io.varve.engine.vm.VmGoneException;
+import io.varve.server.client.ServeLink;
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -43,7 +45,10 @@ class ServedMeanwhileIT {
             .hasMessageContaining("is putting back");
         assertThat(waiting).isNotDone();
         assertThat(bed.call("GET", "/api/v1/open-disks", null).body())
-            .containsPattern("\"beginning\": ?true");
+            .containsPattern("\"coming\":[^]]*p/largest");
+        // A VM that is off has nothing to wait for.
+        assertThatThrownBy(() -> new ServeLink().connect(bed.sockets.resolve(ServeLink.SOCKET) + "#p/off"))
+            .isInstanceOf(VmGoneException.class);
       } finally {
         released.complete(true);
       }

@@ -27,6 +27,7 @@ final class OpenDisks {
   Reply list() {
     boolean opening = orders.isOpening();
     boolean beginning = orders.isBeginning();
+    List<String> coming = orders.coming();
     List<Map<String, Object>> all = new ArrayList<>();
     for (DiskOrders.Shown disk : orders.list()) {
       Map<String, Object> fields = new LinkedHashMap<>();
@@ -38,7 +39,7 @@ final class OpenDisks {
       fields.put("layers", disk.layers());
       all.add(fields);
     }
-    return Reply.json(200, Map.of("disks", all, "opening", opening, "beginning", beginning));
+    return Reply.json(200, Map.of("disks", all, "opening", opening, "beginning", beginning, "coming", coming));
   }
 
   Reply order(String what, String body) throws IOException {

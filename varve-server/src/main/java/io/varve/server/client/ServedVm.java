@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.client;
 
+import java.util.Collections;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -52,7 +53,7 @@ final class ServedVm implements RunningVm {
 
   /// True if the server has just started, and has yet to open a disk of this VM.
   boolean lacksAny() {
-    return open.beginning() && own.size() < only.size();
+    return own.size() < only.size() && (open.beginning() || !Collections.disjoint(only, open.coming()));
   }
 
   @Override

@@ -72,6 +72,11 @@ public final class DiskOrders {
     return disks.isBeginning();
   }
 
+  /// Disks that open once they have the writes back that a killed server has left.
+  public List<String> coming() {
+    return disks.coming();
+  }
+
   /// @param key of the disk
   /// @param overlay empty, on the layer that the disk writes to
   public record Switch(String key, Path overlay, UUID layer) {}

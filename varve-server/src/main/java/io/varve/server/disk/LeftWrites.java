@@ -88,7 +88,7 @@ final class LeftWrites {
     openPatiently(find(key)).close();
   }
 
-  private DiskHost.Known find(String key) throws IOException {
+  DiskHost.Known find(String key) throws IOException {
     DiskHost.Known disk = host.find(key);
     if (disk == null) {
       throw new IOException("no pool that can be read has the disk");

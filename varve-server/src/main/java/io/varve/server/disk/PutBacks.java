@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import java.util.Deque;
 import java.util.ArrayDeque;
@@ -34,6 +35,7 @@ public final class PutBacks {
   private final Consumer<String> log;
   private final List<String> queue = new ArrayList<>();
   private final Map<String, CompletableFuture<Boolean>> waiting = new ConcurrentHashMap<>();
+  private final Map<String, String> addresses = new ConcurrentHashMap<>();
   private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
   private boolean failed;
 
@@ -68,6 +70,7 @@ public final class PutBacks {
               writes.forget(key);
             } else {
               Files.write(clients.file(key, DiskHost.PUTTING), new byte[0]);
+              addresses.put(key, writes.find(key).address().toString());
               bytes.put(key, left);
             }
           });
@@ -190,6 +193,14 @@ public final class PutBacks {
     if (end != null) {
       end.join();
     }
+  }
+
+  /// The addresses of the disks that still wait.
+  List<String> coming() {
+    return waiting.entrySet().stream()
+        .filter(each -> !each.getValue().isDone())
+        .flatMap(each -> Stream.ofNullable(addresses.get(each.getKey())))
+        .toList();
   }
 
   /// True if no disk has writes to be put back. Asked before [#begin].

@@ -179,7 +179,12 @@ public final class ServedDisks implements Exports {
 
   /// True until the disks of guests that may come back are open.
   boolean isBeginning() {
-    return !places.isReady() || !putBacks.ended().isDone();
+    return !places.isReady();
+  }
+
+  /// See [PutBacks#coming()].
+  List<String> coming() {
+    return putBacks.coming();
   }
 
   void keepPlace(String key) throws IOException {
