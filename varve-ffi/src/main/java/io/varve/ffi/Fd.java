@@ -20,7 +20,7 @@ import java.util.function.IntToLongFunction;
 ///
 /// **Errors.** [SystemCallException] with the error number; `EINTR` is retried, short transfers are
 /// continued.
-public final class Fd implements Closeable {
+public final class Fd extends FdGuard implements Closeable {
   // Requests of ioctl(2), the same on x86_64 and aarch64.
   private static final long BLKSSZGET = 0x1268;
   private static final long BLKGETSIZE64 = 0x80081272L;
@@ -47,7 +47,6 @@ public final class Fd implements Closeable {
   private static final int EAGAIN = -Errno.EAGAIN.number();
 
   private final int number;
-  private final FdGuard guard = new FdGuard();
 
   /// Set once anything was locked through this descriptor.
   private volatile boolean locked;
@@ -85,7 +84,7 @@ public final class Fd implements Closeable {
     if (dst.isReadOnly()) {
       throw new ReadOnlyBufferException();
     }
-    guard.enter();
+    enter();
     try {
       int done = 0;
       while (dst.hasRemaining()) {
@@ -98,7 +97,7 @@ public final class Fd implements Closeable {
       }
       return done;
     } finally {
-      guard.leave();
+      leave();
       Reference.reachabilityFence(dst);
     }
   }
@@ -130,7 +129,7 @@ public final class Fd implements Closeable {
 
   /// Writes all of `src`. On an error its position tells how much was written.
   public void pwrite(long position, ByteBuffer src) throws IOException {
-    guard.enter();
+    enter();
     try {
       long at = position;
       while (src.hasRemaining()) {
@@ -143,7 +142,7 @@ public final class Fd implements Closeable {
         src.position(src.position() + count);
       }
     } finally {
-      guard.leave();
+      leave();
       Reference.reachabilityFence(src);
     }
   }
@@ -215,17 +214,17 @@ public final class Fd implements Closeable {
   }
 
   public FileStat stat() throws IOException {
-    guard.enter();
+    enter();
     try {
       return FileStat.of(number);
     } finally {
-      guard.leave();
+      leave();
     }
   }
 
   /// Looks at a file of this folder; returns the error number, or 0.
   int statx(long name, int flags, long into) throws ClosedChannelException {
-    guard.enter();
+    enter();
     try {
       long result;
       do {
@@ -233,17 +232,17 @@ public final class Fd implements Closeable {
       } while (result == EINTR);
       return (int) -result;
     } finally {
-      guard.leave();
+      leave();
     }
   }
 
   /// The file system that holds it.
   public FileSystemStat fileSystem() throws IOException {
-    guard.enter();
+    enter();
     try {
       return FileSystemStat.of(number);
     } finally {
-      guard.leave();
+      leave();
     }
   }
 
@@ -327,8 +326,8 @@ public final class Fd implements Closeable {
 
   /// Throws once it is closed; for what needs no call.
   public void requireOpen() throws ClosedChannelException {
-    guard.enter();
-    guard.leave();
+    enter();
+    leave();
   }
 
   /// Told by [FileLocks].
@@ -340,7 +339,7 @@ public final class Fd implements Closeable {
   @Override
   public void close() throws IOException {
     // Never again after EINTR: Linux has freed the number by then.
-    if (guard.shut()) {
+    if (shut()) {
       if (locked) {
         // A process that is being started just now has the description too, until its exec: the
         // locks would outlive the close.
@@ -355,7 +354,7 @@ public final class Fd implements Closeable {
 
   /// Runs one call on the descriptor, again while it is interrupted.
   long call(String name, IntToLongFunction call) throws IOException {
-    guard.enter();
+    enter();
     try {
       long result;
       do {
@@ -366,16 +365,16 @@ public final class Fd implements Closeable {
       }
       return result;
     } finally {
-      guard.leave();
+      leave();
     }
   }
 
   private long withBoth(Fd from, IntToLongFunction call, String name) throws IOException {
-    guard.enter();
+    enter();
     try {
       return from.call(name, call);
     } finally {
-      guard.leave();
+      leave();
     }
   }
 

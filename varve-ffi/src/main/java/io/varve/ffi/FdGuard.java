@@ -3,7 +3,7 @@ package io.varve.ffi;
 
 import java.nio.channels.ClosedChannelException;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongFieldUpdater;
 
 /// Keeps a descriptor's number from being closed, and given to another file, while a call uses it.
 ///
@@ -11,30 +11,36 @@ import java.util.concurrent.atomic.AtomicLong;
 /// turns later callers away, waits until the last running call has left, and is told to close;
 /// everyone else's `shut` waits for that as well. So once `close` has returned nothing runs on the
 /// file, and its locks are gone.
-final class FdGuard {
+///
+/// [Fd] extends it, and the count is a plain field. Each further object would be one more miss of
+/// the processor's cache in a read from one of a thousand files.
+class FdGuard {
+  private static final AtomicLongFieldUpdater<FdGuard> STATE =
+      AtomicLongFieldUpdater.newUpdater(FdGuard.class, "state");
+
   private static final long SHUT = 1L << 62;
 
   /// Running calls, plus SHUT once nobody may enter.
-  private final AtomicLong state = new AtomicLong();
+  private volatile long state;
 
   private final CountDownLatch idle = new CountDownLatch(1);
 
   void enter() throws ClosedChannelException {
-    if (state.getAndIncrement() >= SHUT) {
+    if (STATE.getAndIncrement(this) >= SHUT) {
       leave();
       throw new ClosedChannelException();
     }
   }
 
   void leave() {
-    if (state.decrementAndGet() == SHUT) {
+    if (STATE.decrementAndGet(this) == SHUT) {
       idle.countDown();
     }
   }
 
   /// Shuts and waits for the running calls. True for the one caller who must close the descriptor.
   boolean shut() {
-    long before = state.getAndUpdate(now -> now | SHUT);
+    long before = STATE.getAndUpdate(this, now -> now | SHUT);
     boolean first = (before & SHUT) == 0;
     if (before == 0) {
       idle.countDown();
