@@ -61,7 +61,7 @@ public final class HttpListener implements Closeable {
       listening.bind(UnixDomainSocketAddress.of(socket));
       Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
       HttpListener listener = new HttpListener(socket, listening, to);
-      Thread.ofPlatform().daemon().name("api").start(listener::accept);
+      listener.threads.execute(listener::accept);
       return listener;
     } catch (IOException | RuntimeException e) {
       listening.close();
@@ -69,13 +69,17 @@ public final class HttpListener implements Closeable {
     }
   }
 
+  /// Serves the next client, which so waits for no thread to wake. Another thread accepts
+  /// meanwhile.
   private void accept() {
     while (listening.isOpen()) {
       room.acquireUninterruptibly();
       try {
         SocketChannel client = listening.accept();
         open.add(client);
-        threads.execute(() -> serve(client));
+        threads.execute(this::accept);
+        serve(client);
+        return;
       } catch (IOException _) {
         // Closed, or out of file descriptors for a moment.
         room.release();
