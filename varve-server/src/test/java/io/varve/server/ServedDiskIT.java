@@ -132,6 +132,7 @@ class ServedDiskIT {
       bed.verbs.clones().fast(at("a"), "b");
       client.run("write -P 4 0 64k");
       assertThat(bed.read("b", 0)).isEqualTo(3);
+      assertThat(folder.resolve("pool/states")).doesNotExist();
       client.run("read -P 4 0 64k");
     }
   }

@@ -379,7 +379,7 @@ class ServedMergeIT {
     try (DiskServer _ = bed.serving();
         NbdShell client = new NbdShell(bed.uri("p/a"))) {
       write(client, "-P 2 512k 1M");
-      dieAt("seal", job);
+      dieAt("freeze", job);
       assertThat(bed.verbs.jobs().run(job).state()).isEqualTo(JobState.DONE);
       assertThat(bed.verbs.snapshots().list(at("a"))).isEmpty();
       assertThat(depth("a")).isEqualTo(2);

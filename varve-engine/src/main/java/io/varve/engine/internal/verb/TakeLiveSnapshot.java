@@ -14,6 +14,7 @@ import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Standing;
+import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -45,7 +46,8 @@ import org.jspecify.annotations.Nullable;
 /// An answer of the VM may be lost, so recovery never repeats the order: see [LiveSwitch].
 public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
   /// @param group all disks, as [LiveGroup] has them
-  /// @param state what is kept beside them; null where an older Varve began the verb
+  /// @param state what is kept beside them; null for nothing, and where an older Varve began the
+  ///   verb
   record Taken(
       UUID disk,
       UUID layer,
@@ -118,7 +120,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       boolean automatic)
       throws IOException {
     List<Ready> ready = ready(runner, disks);
-    UUID state = context.newId();
+    // Of such a snapshot there is nothing to note but that the server had the disk open.
+    UUID state = automatic && OwnServer.is(runner.name()) ? null : context.newId();
     List<Taken> all = taken(runner, ready, name, spec, state, automatic);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
@@ -129,20 +132,24 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     runAll(
         this,
         parts,
-        first ->
+        first -> {
+          first.onFailure(runner::close);
+          if (state != null) {
+            first.step("state", () -> kept.add(begin(state, runner, disks, all, spec, whole)));
+          }
+          first
+              .step("overlay", () -> overlays(ready, all))
+              .step("flush", () -> flushAhead(runner, disks))
+              .step(
+                  "switch",
+                  () -> {
+                    Path memory = spec.memory() ? kept.getFirst().memory() : null;
+                    SwitchOrder order = new SwitchOrder(spec.quiesce(), memory);
+                    outcome.add(runner.vm().switchTo(layers(ready), order));
+                  })
+              .step(null, () -> new LiveGroup(context, first).decide());
+          if (state != null) {
             first
-                .onFailure(runner::close)
-                .step("state", () -> kept.add(begin(state, runner, disks, all, spec, whole)))
-                .step("overlay", () -> overlays(ready, all))
-                .step("flush", () -> flushAhead(runner, disks))
-                .step(
-                    "switch",
-                    () -> {
-                      Path memory = spec.memory() ? kept.getFirst().memory() : null;
-                      SwitchOrder order = new SwitchOrder(spec.quiesce(), memory);
-                      outcome.add(runner.vm().switchTo(layers(ready), order));
-                    })
-                .step(null, () -> new LiveGroup(context, first).decide())
                 .step(
                     "seal",
                     () ->
@@ -150,8 +157,10 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
                             .seal(
                                 StateInTheMaking.reached(outcome.getFirst()),
                                 whole ? runner.vm()::files : List::of))
-                .step("complete", () -> kept.getFirst().complete()));
-    return kept.getFirst().with(outcome.getFirst());
+                .step("complete", () -> kept.getFirst().complete());
+          }
+        });
+    return state == null ? outcome.getFirst() : kept.getFirst().with(outcome.getFirst());
   }
 
   /// The caller's thread alone asks the books and the VM, and draws ids.
@@ -163,7 +172,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       active.add(Layers.active(context, disk.found().disk()));
     }
     int tables = runner.vm().flushesBehind() ? 0 : TABLES;
-    return Together.map(places(disks), i -> ready(disks.get(i), active.get(i), next.get(i), tables));
+    return Together.map(
+        places(disks), i -> ready(disks.get(i), active.get(i), next.get(i), tables));
   }
 
   private static List<Integer> places(List<?> list) {
@@ -187,7 +197,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       List<Ready> ready,
       String name,
       VmSnapshotSpec spec,
-      UUID state,
+      @Nullable UUID state,
       boolean automatic) {
     String group =
         LiveGroup.Member.encode(
