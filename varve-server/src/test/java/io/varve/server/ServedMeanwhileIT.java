@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
-import io.varve.engine.vm.VmGoneException;
-import io.varve.server.client.ServeLink;
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.BusyException;
+import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.server.client.ServeLink;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -47,7 +50,8 @@ class ServedMeanwhileIT {
         assertThat(bed.call("GET", "/api/v1/open-disks", null).body())
             .containsPattern("\"coming\":[^]]*p/largest");
         // A VM that is off has nothing to wait for.
-        assertThatThrownBy(() -> new ServeLink().connect(bed.sockets.resolve(ServeLink.SOCKET) + "#p/off"))
+        assertThatThrownBy(
+                () -> new ServeLink().connect(bed.sockets.resolve(ServeLink.SOCKET) + "#p/off"))
             .isInstanceOf(VmGoneException.class);
       } finally {
         released.complete(true);
@@ -61,10 +65,39 @@ class ServedMeanwhileIT {
     }
   }
 
+  @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void aLongVerbOnARelativeOnlyDelaysThePutBack() throws Exception {
+    try (ServerBed bed = new ServerBed(folder)) {
+      killWithUnflushedWrites(bed);
+      try (Varve slow = bed.engine((_, step) -> holdingAt("overlay").accept(step));
+          Varve impatient = Varve.open(bed.config().withLockWait(Duration.ofMillis(100)))) {
+        Future<?> verb =
+            aside(() -> slow.snapshots().create(at("twin"), "s", SnapshotKindChoice.AUTO));
+        held.join();
+        // Only its own verbs make a disk wait for its copy before the server listens.
+        assertThat(DiskHost.of(impatient).hasUnfinishedVerb(at("twin"))).isTrue();
+        assertThat(DiskHost.of(impatient).hasUnfinishedVerb(at("small"))).isFalse();
+        Consumer<String> log =
+            line -> {
+              if (line.startsWith("p/largest: put back")) {
+                released.complete(true);
+              }
+            };
+        Future<DiskServer> next = aside(() -> bed.logging(impatient, log));
+        verb.get();
+        try (DiskServer _ = next.get()) {
+          run(bed, "small", "read -P 3 0 64k");
+        }
+      }
+    }
+  }
+
   private static void killWithUnflushedWrites(ServerBed bed) throws IOException {
     for (String disk : new String[] {"idle", "small", "large", "largest"}) {
       bed.withDisk(disk, 1 << 20);
     }
+    bed.verbs.clones().fast(at("small"), "twin");
     KilledState killed;
     try (NbdShell small = new NbdShell(bed.uri("p/small"));
         NbdShell large = new NbdShell(bed.uri("p/large"));

@@ -52,8 +52,11 @@ final class ServerBed implements AutoCloseable {
   }
 
   Varve engine(StepHook hook) {
-    return Varve.open(
-        EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))).withSteps(hook));
+    return Varve.open(config().withSteps(hook));
+  }
+
+  EngineConfig config() {
+    return EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db")));
   }
 
   /// Has the server write into the overlay that a verb has just made.
@@ -104,7 +107,11 @@ final class ServerBed implements AutoCloseable {
   }
 
   DiskServer logging(Consumer<String> log) throws IOException {
-    return start(own, new ServeOptions(sockets, home, null, log));
+    return logging(own, log);
+  }
+
+  DiskServer logging(Varve engine, Consumer<String> log) throws IOException {
+    return start(engine, new ServeOptions(sockets, home, null, log));
   }
 
   /// Ends the server; another one may take its place.

@@ -39,7 +39,8 @@ final class OpenDisks {
       fields.put("layers", disk.layers());
       all.add(fields);
     }
-    return Reply.json(200, Map.of("disks", all, "opening", opening, "beginning", beginning, "coming", coming));
+    return Reply.json(
+        200, Map.of("disks", all, "opening", opening, "beginning", beginning, "coming", coming));
   }
 
   Reply order(String what, String body) throws IOException {

@@ -45,7 +45,8 @@ final class OwnOrders implements ServerOrders {
       boolean opening = orders.isOpening();
       boolean beginning = orders.isBeginning();
       List<String> coming = orders.coming();
-      return new Open(orders.list().stream().map(OwnOrders::disk).toList(), opening, beginning, coming);
+      return new Open(
+          orders.list().stream().map(OwnOrders::disk).toList(), opening, beginning, coming);
     });
   }
 

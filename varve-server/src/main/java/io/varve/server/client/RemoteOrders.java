@@ -45,7 +45,9 @@ final class RemoteOrders implements ServerOrders {
         disks,
         Boolean.TRUE.equals(open.get("opening")),
         Boolean.TRUE.equals(open.get("beginning")),
-        open.get("coming") instanceof List<?> coming ? coming.stream().map(String::valueOf).toList() : List.of());
+        open.get("coming") instanceof List<?> coming
+            ? coming.stream().map(String::valueOf).toList()
+            : List.of());
   }
 
   private static VmException refused(ServerCall.Answer answer) {

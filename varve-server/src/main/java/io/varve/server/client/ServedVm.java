@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.client;
 
-import java.util.Collections;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -13,6 +12,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +53,8 @@ final class ServedVm implements RunningVm {
 
   /// True if the server has just started, and has yet to open a disk of this VM.
   boolean lacksAny() {
-    return own.size() < only.size() && (open.beginning() || !Collections.disjoint(only, open.coming()));
+    return own.size() < only.size()
+        && (open.beginning() || !Collections.disjoint(only, open.coming()));
   }
 
   @Override

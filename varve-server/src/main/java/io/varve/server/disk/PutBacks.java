@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import java.util.Deque;
-import java.util.ArrayDeque;
 import io.varve.engine.BusyException;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
@@ -18,6 +14,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Decides when each disk gets its [LeftWrites], and makes its clients wait until then. The server
 /// gives other disks to their clients meanwhile. [DiskHost#PUTTING] keeps verbs away.

@@ -192,8 +192,8 @@ public final class Steps {
     return this;
   }
 
-  /// A step that runs at the same time as that of other disks. It works on files alone, and
-  /// locks those that disks share.
+  /// A step that runs at the same time as that of other disks. It works on files alone, and locks
+  /// those that disks share.
   public Steps stepApart(@Nullable String name, Work work) {
     forward.add(new Step(name, work, true));
     return this;
