@@ -36,7 +36,7 @@ final class FrozenPath {
   private final boolean changing;
 
   /// What [#data] returned, by slot number. The way through a slot misses the processor's cache
-  /// three times more where a thousand layers are read.
+  /// more often where a thousand layers are read.
   private volatile @Nullable AtomicReferenceArray<@Nullable Storage> files;
 
   /// @param number of the slot
