@@ -20,6 +20,12 @@ public interface RunningVm extends AutoCloseable {
   /// out.
   List<VmDisk> disks() throws VmException;
 
+  /// Its remaining disks. Every disk that has a medium is in exactly one of [#disks()], [#served()]
+  /// and this list; a driver lists a disk here if it does not understand the source.
+  default List<NonFileDisk> nonFileDisks() throws VmException {
+    return List.of();
+  }
+
   /// True if it was about to open a disk when it was asked for [#disks()], which lack that disk.
   default boolean isOpening() {
     return false;
