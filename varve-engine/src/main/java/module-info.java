@@ -10,6 +10,10 @@ module io.varve.engine {
 
   exports io.varve.engine;
   exports io.varve.engine.catalog;
+  exports io.varve.engine.file to
+      io.varve.cli,
+      io.varve.server,
+      io.varve.vm;
   exports io.varve.engine.model;
   exports io.varve.engine.policy;
   exports io.varve.engine.serve to

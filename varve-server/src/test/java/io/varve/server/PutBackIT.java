@@ -73,9 +73,10 @@ class PutBackIT {
 
   /// Leaves the copy, and the text file as it was.
   private void failAtTheLastStep() throws IOException {
-    Path inTheWay = Files.createDirectory(beside(".new"));
+    Path inTheWay = Files.createDirectories(beside(DiskHost.CLIENTS + ".new").resolve("full"));
     assertThat(putBack(log::add)).isFalse();
     Files.delete(inTheWay);
+    Files.delete(inTheWay.getParent());
   }
 
   @Test

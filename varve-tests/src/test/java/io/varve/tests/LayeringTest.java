@@ -14,7 +14,9 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import io.varve.image.storage.Directories;
 import io.varve.image.storage.StorageEvent;
+import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
@@ -243,6 +245,23 @@ class LayeringTest {
             .callConstructor(Random.class)
             .orShould()
             .callConstructor(SecureRandom.class));
+  }
+
+  /// Small files are replaced through `AtomicFile`. The other classes listed here rename images,
+  /// guest data or folders.
+  @ParameterizedTest
+  @ValueSource(strings = {"engine", "server", "vm"})
+  void onlyAtomicFileReplacesSmallFiles(String module) {
+    check(
+        noClasses()
+            .that(are(module))
+            .and()
+            .haveNameNotMatching(
+                ".*\\.(AtomicFile|AdoptDisks|ImageFiles|LayerDoctor|LayerFiles|LeftCopy"
+                    + "|ReturnFiles|SetAside|StateFolder|Steps)(\\$.*)?")
+            .should()
+            .accessTargetWhere(
+                isCallTo(Files.class, "move").or(isCallTo(Directories.class, "replace"))));
   }
 
   private static DescribedPredicate<JavaClass> are(String module) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.serve.DiskHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -95,9 +95,7 @@ public final class ClientNotes {
 
   /// The same without an end: until [#begin] or [#end].
   void hold(String key) throws IOException {
-    Path whole = file(key, ".new");
-    Files.writeString(whole, boot() + "\n");
-    Files.move(whole, about(key), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.singleWriter(about(key)).withoutFlush().write(boot() + "\n");
   }
 
   /// Its last client has left. A server that ends sends them away: they wait for the next one.

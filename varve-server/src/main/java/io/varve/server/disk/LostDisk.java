@@ -2,10 +2,10 @@
 package io.varve.server.disk;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -55,7 +55,6 @@ record LostDisk(long process, long started, DiskAddress disk, String content) {
     for (LostDisk each : all) {
       lines.add(each.process + "\t" + each.started + "\t" + each.disk + "\t" + each.content);
     }
-    Path whole = Files.write(file.resolveSibling(file.getFileName() + ".new"), lines);
-    Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.singleWriter(file).withoutFlush().write(String.join("\n", lines) + "\n");
   }
 }

@@ -2,14 +2,15 @@
 package io.varve.server.disk;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /// What the server offers: disks, pools and patterns, as people name them. They are kept in a small
 /// file, so that a server that starts again offers the same. Any thread.
@@ -58,9 +59,7 @@ public final class Offers {
   }
 
   private void keep(List<String> next) throws IOException {
-    Path whole = Files.createTempFile(file.getParent(), ".served", "");
-    Files.write(whole, next);
-    Files.move(whole, file, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.of(file).write(next.stream().map(word -> word + "\n").collect(Collectors.joining()));
     words = List.copyOf(next);
   }
 

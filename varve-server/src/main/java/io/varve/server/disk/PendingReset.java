@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -41,9 +41,7 @@ record PendingReset(String guest, boolean ran, boolean taken, List<String> keys)
     lines.add(Boolean.toString(ran));
     lines.add(Boolean.toString(taken));
     lines.addAll(keys);
-    Path whole = folder.resolve(keys.getFirst() + ".new-reset");
-    Files.write(whole, lines);
-    Files.move(whole, file(folder), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.singleWriter(file(folder)).withoutFlush().write(String.join("\n", lines) + "\n");
   }
 
   void delete(Path folder) throws IOException {

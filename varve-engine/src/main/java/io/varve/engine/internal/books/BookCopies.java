@@ -2,13 +2,13 @@
 package io.varve.engine.internal.books;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.books.PoolBook.Place;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.UUID;
 
 /// Copies of the books of all pools that were used, in the home folder: for lists while a pool is
@@ -51,12 +51,14 @@ final class BookCopies {
   void keep(PoolBook book) {
     Path copy = file(book.site().row().id());
     Path own = book.site().root().resolve(BookFile.NAME);
-    Path unfinished = copy.resolveSibling(copy.getFileName() + ".new");
     try {
       if (!Files.exists(copy) || Files.size(copy) != book.length()) {
         Files.createDirectories(folder);
-        Files.copy(own, unfinished, StandardCopyOption.REPLACE_EXISTING);
-        Files.move(unfinished, copy, StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.of(copy)
+            .withoutFlush()
+            .preparedBy(
+                made -> Files.setPosixFilePermissions(made, Files.getPosixFilePermissions(own)))
+            .write(Files.readAllBytes(own));
       }
     } catch (IOException _) {
       // Then lists have an older one, or none.

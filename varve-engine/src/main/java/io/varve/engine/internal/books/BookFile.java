@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.books;
 
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Fd;
 import io.varve.ffi.OpenFlag;
-import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.FileStorage;
@@ -15,7 +15,6 @@ import io.varve.image.storage.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -40,7 +39,6 @@ import org.jspecify.annotations.Nullable;
 /// When most of the file is outdated, it is written anew beside it and replaces it.
 final class BookFile {
   static final String NAME = Rows.FILE_NAME;
-  private static final String UNFINISHED = ".new";
   private static final String HEADER = "varve-books\t1\t";
 
   /// Room behind the end for the time when the store is full: a delete writes here first.
@@ -269,22 +267,12 @@ final class BookFile {
             header,
             out ->
                 tables.all().forEach(table -> table.forEach((id, row) -> out.row(table, id, row))));
-    Path unfinished = path.resolveSibling(path.getFileName() + UNFINISHED);
-    Files.deleteIfExists(unfinished);
-    try (FileStorage file = FileStorage.create(unfinished, LockMode.NONE)) {
-      if (Files.exists(path)) {
-        Ownership.of(path).giveTo(unfinished);
-      } else {
-        Ownership.share(path.toAbsolutePath().resolveSibling("."), unfinished);
-      }
-      file.write(0, ByteBuffer.wrap(bytes));
-      file.flush();
-      key = file.fileKey();
-      Directories.replace(unfinished, path);
-    } finally {
-      // It is there still only if something failed, such as a full store.
-      Files.deleteIfExists(unfinished);
-    }
+    AtomicFile.singleWriter(path)
+        .preparedBy(made -> {
+          Ownership.inherit(path, made);
+          key = FileKey.of(made);
+        })
+        .write(bytes);
     end = bytes.length;
     whole = end;
   }

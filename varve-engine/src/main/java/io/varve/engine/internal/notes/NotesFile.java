@@ -4,18 +4,14 @@ package io.varve.engine.internal.notes;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
-import io.varve.image.storage.Directories;
-import io.varve.image.storage.FileStorage;
-import io.varve.image.storage.LockMode;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -37,7 +33,7 @@ public final class NotesFile {
   /// The folder beside it for copies that are on their way into the pool.
   public static final String RECEIVING = "receiving";
 
-  private static final String UNFINISHED = ".new";
+  private static final String FOLDER = "upkeep";
   private static final UUID HOME = new UUID(0, 0);
 
   private final Context context;
@@ -50,7 +46,7 @@ public final class NotesFile {
     this.file =
         site.virtual()
             ? site.root().resolve(NAME)
-            : context.config().home().resolve("upkeep").resolve(site.row().id().toString());
+            : context.config().home().resolve(FOLDER).resolve(site.row().id().toString());
   }
 
   /// What is noted of the VMs of a home: how they are reached is known there alone.
@@ -102,22 +98,9 @@ public final class NotesFile {
   }
 
   private void write(String text) throws IOException {
-    Path folder = file.resolveSibling(".");
-    Files.createDirectories(folder);
-    Path unfinished = file.resolveSibling(file.getFileName() + UNFINISHED);
-    Files.deleteIfExists(unfinished);
-    try (FileStorage storage = FileStorage.create(unfinished, LockMode.NONE)) {
-      if (Files.exists(file)) {
-        Ownership.of(file).giveTo(unfinished);
-      } else {
-        Ownership.share(folder, unfinished);
-      }
-      storage.write(0, ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
-      storage.flush();
-      Directories.replace(unfinished, file);
-    } finally {
-      // It is there still only if something failed, such as a full store.
-      Files.deleteIfExists(unfinished);
+    if (!site.virtual()) {
+      AtomicFile.createFolder(context.config().home().resolve(FOLDER));
     }
+    AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text);
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.pool;
 
 import io.varve.engine.Names;
+import io.varve.engine.file.AtomicFile;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,15 +31,7 @@ public final class NewNames {
       Files.createDirectory(folder);
       Directories.flush(site.root());
     }
-    Path unfinished = folder.resolve(disk + PoolSite.UNFINISHED);
-    try {
-      Files.writeString(unfinished, name + "\n");
-      LayerFiles.flush(unfinished);
-      Directories.replace(unfinished, folder.resolve(disk.toString()));
-    } finally {
-      // It is there still only if something failed, such as a full store.
-      Files.deleteIfExists(unfinished);
-    }
+    AtomicFile.singleWriter(folder.resolve(disk.toString())).write(name + "\n");
   }
 
   /// The name that is noted for a disk.
@@ -84,7 +77,7 @@ public final class NewNames {
   public static void forget(PoolSite site, UUID disk) throws IOException {
     Path file = site.root().resolve(FOLDER).resolve(disk.toString());
     if (site.virtual() && Files.exists(file)) {
-      Directories.delete(file);
+      AtomicFile.singleWriter(file).delete();
     }
   }
 }

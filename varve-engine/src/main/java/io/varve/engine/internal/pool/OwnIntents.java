@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
-import io.varve.image.storage.Directories;
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -32,21 +29,8 @@ public final class OwnIntents {
 
   /// Keeps the arguments, also over a crash of the host. Called before the intent is written.
   public void note(UUID intent, String args) throws IOException {
-    makeFolder();
-    Path written = folder.resolve(intent + PoolSite.UNFINISHED);
-    try (FileChannel channel =
-        FileChannel.open(
-            written,
-            StandardOpenOption.CREATE,
-            StandardOpenOption.TRUNCATE_EXISTING,
-            StandardOpenOption.WRITE)) {
-      ByteBuffer bytes = StandardCharsets.UTF_8.encode(args);
-      while (bytes.hasRemaining()) {
-        channel.write(bytes);
-      }
-      channel.force(true);
-    }
-    Directories.replace(written, file(intent));
+    AtomicFile.createFolder(folder);
+    AtomicFile.singleWriter(file(intent)).write(args);
   }
 
   /// Notes only that this home began the intent, and not durably. The note is a link to an empty
@@ -56,17 +40,11 @@ public final class OwnIntents {
       Files.createLink(file(intent), empty);
     } catch (FileSystemException | UnsupportedOperationException _) {
       // The first note of this home, or a file system without links.
-      makeFolder();
+      AtomicFile.createFolder(folder);
       Files.writeString(file(intent), "");
       if (Files.notExists(empty)) {
         Files.writeString(empty, "");
       }
-    }
-  }
-
-  private void makeFolder() throws IOException {
-    if (!Files.isDirectory(folder)) {
-      Files.createDirectories(folder);
     }
   }
 

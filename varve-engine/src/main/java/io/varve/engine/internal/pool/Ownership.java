@@ -46,6 +46,16 @@ public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
     like.giveTo(made, now, mode);
   }
 
+  /// Gives `temporary` the owner, group and mode of the file that it replaces. If there is none,
+  /// shares it like their folder.
+  public static void inherit(Path replaced, Path temporary) throws IOException {
+    if (Files.exists(replaced)) {
+      of(replaced).giveTo(temporary);
+    } else {
+      share(replaced.toAbsolutePath().resolveSibling("."), temporary);
+    }
+  }
+
   /// Gives a new file the same owner, group and mode; it can always be written by its owner.
   public void giveTo(Path file) throws IOException {
     Set<PosixFilePermission> all = EnumSet.of(PosixFilePermission.OWNER_WRITE);

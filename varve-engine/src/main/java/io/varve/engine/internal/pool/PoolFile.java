@@ -3,15 +3,11 @@ package io.varve.engine.internal.pool;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.StoreReserve;
-import io.varve.image.storage.Directories;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
@@ -100,27 +96,8 @@ public record PoolFile(
     String text =
         "{\n  \"%s\": %s,\n  \"kind\": \"%s\",\n  \"id\": \"%s\",\n  \"name\": \"%s\"%s\n}\n"
             .formatted(VERSION_KEY, String.valueOf(version), KIND, id, name, more);
-    Path temporary = folder.resolve(FILE_NAME + ".new");
-    // Left by a program that was killed: in a shared folder only its owner may open it so.
-    Files.deleteIfExists(temporary);
-    try (FileChannel channel =
-        FileChannel.open(temporary, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-      ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8));
-      while (bytes.hasRemaining()) {
-        channel.write(bytes);
-      }
-      Path old = folder.resolve(FILE_NAME);
-      if (Files.exists(old)) {
-        Ownership.of(old).giveTo(temporary);
-      } else {
-        Ownership.share(folder, temporary);
-      }
-      channel.force(true);
-      Directories.replace(temporary, old);
-    } finally {
-      // It is there still only if something failed, such as a full store.
-      Files.deleteIfExists(temporary);
-    }
+    Path file = folder.resolve(FILE_NAME);
+    AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text);
   }
 
   private static String more(String key, String value) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.space;
 
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.space.LayerSpaces.Kept;
 import io.varve.engine.internal.space.LayerSpaces.LayerSpace;
 import io.varve.engine.internal.space.LayerSpaces.MergeLook;
@@ -13,7 +14,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -120,9 +120,7 @@ final class StoredLooks {
       }
       out.writeInt(sum(bytes.toByteArray(), bytes.size()));
       Files.createDirectories(folder);
-      Path made = Files.createTempFile(folder, "new", null);
-      Files.write(made, bytes.toByteArray());
-      Files.move(made, file(layers), StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.of(file(layers)).withoutFlush().write(bytes.toByteArray());
     } catch (IOException _) {
       // The next list reads the layers again.
     }

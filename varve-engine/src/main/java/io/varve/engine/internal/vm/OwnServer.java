@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import org.jspecify.annotations.Nullable;
 
 /// Where Varve's own server of this home is reached. It is no VM of the book: nobody has to make it
@@ -46,11 +46,9 @@ public final class OwnServer {
   /// @param address null takes the note away
   public void announce(@Nullable String address) throws IOException {
     if (address == null) {
-      Files.deleteIfExists(note);
+      AtomicFile.of(note).delete();
       return;
     }
-    Path whole = Files.createTempFile(note.getParent(), ".server", "");
-    Files.writeString(whole, address + "\n");
-    Files.move(whole, note, StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.of(note).write(address + "\n");
   }
 }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
@@ -12,7 +13,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -97,18 +97,14 @@ public final class VmBook {
   }
 
   public void add(Entry entry) throws IOException {
-    Files.createDirectories(folder);
-    Path whole = Files.createTempFile(folder, ".", "");
+    AtomicFile.createFolder(folder);
     try {
-      Files.writeString(whole, text(entry));
-      Files.createLink(folder.resolve(entry.name()), whole);
+      AtomicFile.of(folder.resolve(entry.name())).create(text(entry));
     } catch (FileAlreadyExistsException _) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "a VM '" + entry.name() + "' is known already",
           "Choose another name, or forget that one first: varve vm remove " + entry.name() + ".");
-    } finally {
-      Files.delete(whole);
     }
   }
 
@@ -122,7 +118,7 @@ public final class VmBook {
       args.with("file-" + i, files.get(i).file());
     }
     add(clone);
-    Files.writeString(clone(clone.name()), args.encode());
+    AtomicFile.of(clone(clone.name())).write(args.encode());
     sawFiles(clone.name(), files);
   }
 
@@ -135,7 +131,7 @@ public final class VmBook {
   public void move(Entry clone) throws IOException {
     write(new Entry(clone.name(), clone.address(), require(clone.name()).lastSeen()));
     Args args = Args.decode(Files.readString(clone(clone.name()))).with(EXPECTED, false);
-    Files.writeString(clone(clone.name()), args.encode());
+    AtomicFile.of(clone(clone.name())).write(args.encode());
   }
 
   /// Files beside its disks that were made for a clone which its user starts.
@@ -160,9 +156,7 @@ public final class VmBook {
   }
 
   private void write(Entry entry) throws IOException {
-    Path whole = Files.createTempFile(folder, ".", "");
-    Files.writeString(whole, text(entry));
-    Files.move(whole, folder.resolve(entry.name()), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.of(folder.resolve(entry.name())).write(text(entry));
   }
 
   /// Notes which disks a VM has now.
@@ -183,9 +177,7 @@ public final class VmBook {
     if (Files.exists(places(name)) && Files.readString(places(name)).equals(args.encode())) {
       return;
     }
-    Path whole = Files.createTempFile(folder, ".", "");
-    Files.writeString(whole, args.encode());
-    Files.move(whole, places(name), StandardCopyOption.ATOMIC_MOVE);
+    AtomicFile.of(places(name)).write(args.encode());
   }
 
   /// Where a VM had a file of its own; empty if that was never noted.
@@ -214,7 +206,8 @@ public final class VmBook {
     require(name);
     Files.deleteIfExists(places(name));
     Files.deleteIfExists(clone(name));
-    Files.deleteIfExists(folder.resolve(name));
+    // Flushes the folder for all three.
+    AtomicFile.of(folder.resolve(name)).delete();
   }
 
   private static boolean isHidden(Path file) {
