@@ -32,5 +32,6 @@ module io.varve.image {
       io.varve.img,
       io.varve.engine,
       io.varve.server,
+      io.varve.vm,
       io.varve.cli;
 }

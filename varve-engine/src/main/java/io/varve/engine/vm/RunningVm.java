@@ -78,8 +78,27 @@ public interface RunningVm extends AutoCloseable {
   /// @param thaw the verb was to freeze the guest
   void recover(List<NewLayer> unused, boolean thaw) throws VmException;
 
-  /// Tells a VM that is off, or its stored definition, where its disks lie now. Does nothing for a
-  /// VM that has no definition stored.
+  /// The files that its stored definition and its managed save name. While the VM runs, they may
+  /// differ from [#disks()].
+  default List<DiskReference> references() throws VmException {
+    return state() == VmState.OFF
+        ? disks().stream().map(disk -> new DiskReference(disk, false, false)).toList()
+        : List.of();
+  }
+
+  /// Null unless its next start restores saved memory. [#state()] is [VmState#OFF] then, and
+  /// [#disks()] are those of the saved guest.
+  default @Nullable ManagedSave managedSave() throws VmException {
+    return null;
+  }
+
+  /// Null if the VM is identified by its address alone.
+  default @Nullable VmIdentity identity() throws VmException {
+    return null;
+  }
+
+  /// Points the [#references()] to these disks at the new layers, without backing files. Does
+  /// nothing for a VM that has no stored definition.
   void moved(List<NewLayer> layers) throws VmException;
 
   /// Its disks that come from a server of ours, which [#disks] lacks.

@@ -25,6 +25,18 @@ public interface VmLink {
     throw new UnsupportedOperationException(scheme() + " keeps no definitions");
   }
 
+  /// True if VMs of this kind have a stored definition and a [VmIdentity].
+  default boolean storesDefinitions() {
+    return false;
+  }
+
+  /// The [VmIdentity#id()] of every VM of the hypervisor that an address refers to.
+  ///
+  /// @param where an address without scheme and colon; that VM need not exist
+  default List<String> ids(String where) throws VmException {
+    return List.of();
+  }
+
   /// Addresses (`scheme:where`) by which a process that holds a disk may be reached, as far as the
   /// process itself tells. For messages; none in doubt.
   List<String> addressesOf(long process);

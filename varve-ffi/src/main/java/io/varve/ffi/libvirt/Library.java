@@ -17,7 +17,7 @@ import java.util.NoSuchElementException;
 import java.util.Optional;
 
 /// The functions of `libvirt.so.0` that Varve calls, found once. All of them are older than libvirt
-/// 1.3.
+/// 3.8.
 ///
 /// A pointer that a function returns is null after an error, a number is -1. The error belongs to
 /// the thread of the operating system: it is asked for right after the call, before anything that
@@ -30,6 +30,22 @@ import java.util.Optional;
 /// @param hypervisor `const char *virConnectGetType(virConnectPtr conn)`, which stays libvirt's
 /// @param version `int virConnectGetVersion(virConnectPtr conn, unsigned long *hvVer)`
 /// @param lookup `virDomainPtr virDomainLookupByName(virConnectPtr conn, const char *name)`
+/// @param lookupByUuid `virDomainPtr virDomainLookupByUUIDString(virConnectPtr conn, const char
+///   *uuidstr)`
+/// @param domains `int virConnectListAllDomains(virConnectPtr conn, virDomainPtr **domains,
+///   unsigned int flags)`; each entry is for [#freeDomain], the array for [#free]
+/// @param name `const char *virDomainGetName(virDomainPtr domain)`, which stays libvirt's
+/// @param uuid `int virDomainGetUUIDString(virDomainPtr domain, char *buf)`
+/// @param hasManagedSave `int virDomainHasManagedSaveImage(virDomainPtr dom, unsigned int flags)`
+/// @param managedSaveXml `char *virDomainManagedSaveGetXMLDesc(virDomainPtr domain, unsigned int
+///   flags)`, for [#free]
+/// @param defineManagedSave `int virDomainManagedSaveDefineXML(virDomainPtr domain, const char
+///   *dxml, unsigned int flags)`
+/// @param lookupPool `virStoragePoolPtr virStoragePoolLookupByName(virConnectPtr conn, const char
+///   *name)`, for [#freePool]
+/// @param poolXml `char *virStoragePoolGetXMLDesc(virStoragePoolPtr pool, unsigned int flags)`, for
+///   [#free]
+/// @param freePool `int virStoragePoolFree(virStoragePoolPtr pool)`
 /// @param define `virDomainPtr virDomainDefineXML(virConnectPtr conn, const char *xml)`
 /// @param restore `int virDomainRestoreFlags(virConnectPtr conn, const char *from, const char
 ///   *dxml, unsigned int flags)`
@@ -85,6 +101,16 @@ record Library(
     MethodHandle hypervisor,
     MethodHandle version,
     MethodHandle lookup,
+    MethodHandle lookupByUuid,
+    MethodHandle domains,
+    MethodHandle name,
+    MethodHandle uuid,
+    MethodHandle hasManagedSave,
+    MethodHandle managedSaveXml,
+    MethodHandle defineManagedSave,
+    MethodHandle lookupPool,
+    MethodHandle poolXml,
+    MethodHandle freePool,
     MethodHandle define,
     MethodHandle restore,
     MethodHandle freeDomain,
@@ -140,6 +166,16 @@ record Library(
         returnsPointer(libvirt, "virConnectGetType", ADDRESS),
         returnsInt(libvirt, "virConnectGetVersion", ADDRESS, ADDRESS),
         returnsPointer(libvirt, "virDomainLookupByName", ADDRESS, ADDRESS),
+        returnsPointer(libvirt, "virDomainLookupByUUIDString", ADDRESS, ADDRESS),
+        returnsInt(libvirt, "virConnectListAllDomains", ADDRESS, ADDRESS, JAVA_INT),
+        returnsPointer(libvirt, "virDomainGetName", ADDRESS),
+        returnsInt(libvirt, "virDomainGetUUIDString", ADDRESS, ADDRESS),
+        returnsInt(libvirt, "virDomainHasManagedSaveImage", ADDRESS, JAVA_INT),
+        returnsPointer(libvirt, "virDomainManagedSaveGetXMLDesc", ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainManagedSaveDefineXML", ADDRESS, ADDRESS, JAVA_INT),
+        returnsPointer(libvirt, "virStoragePoolLookupByName", ADDRESS, ADDRESS),
+        returnsPointer(libvirt, "virStoragePoolGetXMLDesc", ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virStoragePoolFree", ADDRESS),
         returnsPointer(libvirt, "virDomainDefineXML", ADDRESS, ADDRESS),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),
@@ -236,6 +272,16 @@ record Library(
       throw error();
     }
     return result;
+  }
+
+  /// Copies and frees the string that a call allocates.
+  String takeText(PointerCall call) throws LibvirtException {
+    MemorySegment string = pointer(call);
+    try {
+      return text(string);
+    } finally {
+      free(free, string);
+    }
   }
 
   int number(NumberCall call) throws LibvirtException {

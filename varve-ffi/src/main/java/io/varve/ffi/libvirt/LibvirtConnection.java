@@ -5,6 +5,8 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 
 /// A connection to a libvirt daemon, with the rights of this process.
 ///
@@ -66,6 +68,60 @@ public final class LibvirtConnection implements AutoCloseable {
       return new LibvirtDomain(
           library,
           library.pointer(() -> (MemorySegment) library.lookup().invokeExact(connection, text)));
+    }
+  }
+
+  /// The domain with that UUID.
+  ///
+  /// @throws LibvirtException with [LibvirtException#NO_DOMAIN] if there is none
+  public LibvirtDomain domainByUuid(String uuid) throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(uuid);
+      return new LibvirtDomain(
+          library,
+          library.pointer(
+              () -> (MemorySegment) library.lookupByUuid().invokeExact(connection, text)));
+    }
+  }
+
+  /// The UUIDs of all domains, running or off.
+  public List<String> domainUuids() throws LibvirtException {
+    MemorySegment connection = pointer();
+    List<LibvirtDomain> domains = new ArrayList<>();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment array = arena.allocate(ValueLayout.ADDRESS);
+      int count = library.number(() -> (int) library.domains().invokeExact(connection, array, 0));
+      MemorySegment entries =
+          array.get(ValueLayout.ADDRESS, 0).reinterpret(count * ValueLayout.ADDRESS.byteSize());
+      for (int i = 0; i < count; i++) {
+        domains.add(new LibvirtDomain(library, entries.getAtIndex(ValueLayout.ADDRESS, i)));
+      }
+      library.free(library.free(), entries);
+      List<String> uuids = new ArrayList<>();
+      for (LibvirtDomain domain : domains) {
+        uuids.add(domain.uuid());
+      }
+      return uuids;
+    } finally {
+      domains.forEach(LibvirtDomain::close);
+    }
+  }
+
+  /// The definition of a storage pool, active or not.
+  ///
+  /// @throws LibvirtException with [LibvirtException#NO_STORAGE_POOL] if there is none
+  public String storagePoolXml(String name) throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(name);
+      MemorySegment pool =
+          library.pointer(() -> (MemorySegment) library.lookupPool().invokeExact(connection, text));
+      try {
+        return library.takeText(() -> (MemorySegment) library.poolXml().invokeExact(pool, 0));
+      } finally {
+        library.free(library.freePool(), pool);
+      }
     }
   }
 

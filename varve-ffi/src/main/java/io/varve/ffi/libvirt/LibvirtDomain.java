@@ -52,6 +52,9 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `…_CHECKPOINTS_METADATA`: a domain that has any of them is not undefined without.
   private static final int UNDEFINE_ALL = 1 | 2 | 4 | 16;
 
+  /// `VIR_UUID_STRING_BUFLEN`
+  private static final int UUID_STRING_BUFLEN = 37;
+
   /// `VIR_DOMAIN_PAUSED_IOERROR`
   private static final int PAUSED_IOERROR = 5;
 
@@ -72,12 +75,44 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainGetXMLDesc`: the domain as it is now, or as the flags ask.
   public String xml(int flags) throws LibvirtException {
     MemorySegment domain = pointer();
-    MemorySegment xml =
-        library.pointer(() -> (MemorySegment) library.xml().invokeExact(domain, flags));
-    try {
-      return Library.text(xml);
-    } finally {
-      library.free(library.free(), xml);
+    return library.takeText(() -> (MemorySegment) library.xml().invokeExact(domain, flags));
+  }
+
+  /// `virDomainGetName`
+  public String name() throws LibvirtException {
+    MemorySegment domain = pointer();
+    return Library.text(library.pointer(() -> (MemorySegment) library.name().invokeExact(domain)));
+  }
+
+  /// `virDomainGetUUIDString`
+  public String uuid() throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment buffer = arena.allocate(UUID_STRING_BUFLEN);
+      library.number(() -> (int) library.uuid().invokeExact(domain, buffer));
+      return buffer.getString(0);
+    }
+  }
+
+  /// `virDomainHasManagedSaveImage`: true if its next start restores saved memory.
+  public boolean hasManagedSave() throws LibvirtException {
+    MemorySegment domain = pointer();
+    return library.number(() -> (int) library.hasManagedSave().invokeExact(domain, 0)) > 0;
+  }
+
+  /// `virDomainManagedSaveGetXMLDesc`: the definition in the managed save image, with passwords.
+  public String managedSaveXml() throws LibvirtException {
+    MemorySegment domain = pointer();
+    return library.takeText(
+        () -> (MemorySegment) library.managedSaveXml().invokeExact(domain, XML_SECURE));
+  }
+
+  /// `virDomainManagedSaveDefineXML`: libvirt refuses changes that the guest would notice.
+  public void defineManagedSave(String xml) throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(xml);
+      library.number(() -> (int) library.defineManagedSave().invokeExact(domain, text, 0));
     }
   }
 

@@ -23,6 +23,9 @@ public final class LibvirtException extends IOException {
   /// `VIR_ERR_AUTH_FAILED`
   public static final int AUTH_FAILED = 45;
 
+  /// `VIR_ERR_NO_STORAGE_POOL`
+  public static final int NO_STORAGE_POOL = 49;
+
   /// `VIR_ERR_OPERATION_INVALID`: not in this state, such as an order to a domain that is off.
   public static final int OPERATION_INVALID = 55;
 

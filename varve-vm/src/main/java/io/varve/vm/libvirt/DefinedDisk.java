@@ -60,7 +60,8 @@ record DefinedDisk(Element element) {
         .map(source ->
             source.getAttribute(layer.getAttribute("type").equals("block") ? "dev" : "file"))
         .filter(name -> !name.isEmpty())
-        .map(Path::of);
+        .map(Path::of)
+        .or(() -> Xml.child(layer, "source").flatMap(Volumes::file));
   }
 
   /// What it is where it comes over NBD from a program of this host.
@@ -139,7 +140,7 @@ record DefinedDisk(Element element) {
   void pointAt(Path layer) {
     element.setAttribute("type", "file");
     Element source = Xml.child(element, "source").orElseGet(() -> Xml.add(element, "source"));
-    source.removeAttribute("dev");
+    List.of("dev", "pool", "volume", "mode").forEach(source::removeAttribute);
     source.setAttribute("file", layer.toString());
     driver().setAttribute("type", "qcow2");
     Xml.children(element, "backingStore").forEach(element::removeChild);

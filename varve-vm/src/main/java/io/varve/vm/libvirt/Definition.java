@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.GivenDisk;
+import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.util.List;
@@ -34,6 +35,10 @@ final class Definition {
         .flatMap(devices -> Xml.children(devices, "disk").stream())
         .map(DefinedDisk::new)
         .toList();
+  }
+
+  List<NonFileDisk> nonFileDisks() {
+    return Xml.child(root(), "devices").map(DiskSources::nonFileDisks).orElse(List.of());
   }
 
   Optional<DefinedDisk> disk(String device) {

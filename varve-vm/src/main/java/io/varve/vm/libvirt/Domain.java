@@ -5,10 +5,11 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.util.Optional;
 
 /// A domain, as the orders of this package reach it.
 ///
-/// @param name as the user calls it
+/// @param name its current name in libvirt
 /// @param connection to its libvirt
 /// @param calls libvirt's functions for it
 record Domain(String name, LibvirtConnection connection, LibvirtDomain calls) {
@@ -23,7 +24,18 @@ record Domain(String name, LibvirtConnection connection, LibvirtDomain calls) {
 
   /// The definition that it runs with; the stored one if it is off.
   Definition now() throws LibvirtException {
-    return Definition.parse(calls.xml(0));
+    return parse(calls.xml(0));
+  }
+
+  /// The definition that its guest has: that of the managed save if there is one, else [#now].
+  Definition ofGuest() throws LibvirtException {
+    Optional<Definition> saved = new SavedDefinition(this).read();
+    return saved.isPresent() ? saved.get() : now();
+  }
+
+  /// A definition of this domain, with its volumes resolved.
+  Definition parse(String xml) throws LibvirtException {
+    return Volumes.resolve(Definition.parse(xml), connection);
   }
 
   /// See [io.varve.engine.vm.RunningVm#isPausedByServer].

@@ -2,6 +2,8 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
+import io.varve.image.words.ShellWord;
+import java.util.regex.Pattern;
 
 /// Where a domain is to be found.
 ///
@@ -14,9 +16,12 @@ import io.varve.engine.vm.VmException;
 /// domains have no slash.
 ///
 /// @param uri the URI of libvirt
-/// @param domain the domain's name
+/// @param domain the domain's name or UUID
 record DomainAddress(String uri, String domain) {
   static final String SYSTEM = "qemu:///system";
+
+  private static final Pattern UUID_FORM =
+      Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
   private static final String FORMS =
       "Give the name of a domain, such as libvirt:shop, or libvirt:qemu:///session#shop.";
@@ -40,6 +45,17 @@ record DomainAddress(String uri, String domain) {
               + " libvirt:qemu:///system#shop.");
     }
     return new DomainAddress(uri, where.substring(end + 1));
+  }
+
+  /// True if [#domain] has the form of a UUID. As in virsh, it then names the domain with that
+  /// UUID.
+  boolean isUuid() {
+    return UUID_FORM.matcher(domain).matches();
+  }
+
+  /// A virsh command on this domain, quoted for a shell.
+  String virsh(String command) {
+    return "virsh -c %s %s %s".formatted(ShellWord.of(uri), command, ShellWord.of(domain));
   }
 
   /// The shortest address without its scheme.

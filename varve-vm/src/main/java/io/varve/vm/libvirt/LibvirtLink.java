@@ -41,32 +41,11 @@ public final class LibvirtLink implements VmLink {
   @Override
   public RunningVm connect(String where) throws VmException {
     DomainAddress address = DomainAddress.parse(where);
-    if (!LibvirtConnection.available()) {
-      throw new VmException(
-          "libvirt's C library (libvirt.so.0) is missing",
-          "Install it: libvirt0 on Debian and Ubuntu, libvirt-libs on Fedora and openSUSE.");
-    }
-    Daemon daemon = new Daemon(address.uri(), patience, () -> giveSign(address.uri()));
-    Long given = hung.get(address.uri());
-    if (given != null && System.nanoTime() - given < RECENT) {
-      throw daemon.hangs();
-    }
-    LibvirtConnection connection;
+    Daemon daemon = daemon(address);
+    LibvirtConnection connection = open(daemon);
     try {
-      connection = daemon.answer(() -> LibvirtConnection.open(address.uri()));
-    } catch (NoAnswerException e) {
-      hung.put(address.uri(), System.nanoTime());
-      throw e;
-    } catch (LibvirtException e) {
-      String cure = Refusal.cure(e);
-      throw new VmException(
-          "cannot reach libvirt: " + e.getMessage(),
-          cure.isEmpty() ? "See whether libvirtd or virtqemud runs." : cure,
-          e);
-    }
-    try {
-      LibvirtDomain domain = daemon.answer(() -> connection.domain(address.domain()));
-      return new LibvirtVm(new Domain(address.domain(), connection, domain), daemon);
+      LibvirtDomain domain = daemon.answer(() -> lookUp(connection, address));
+      return new LibvirtVm(new Domain(domain.name(), connection, domain), daemon);
     } catch (LibvirtException e) {
       connection.close();
       if (e.code() == LibvirtException.NO_DOMAIN) {
@@ -74,6 +53,69 @@ public final class LibvirtLink implements VmLink {
             "libvirt has no domain '" + address.domain() + "' at " + address.uri(), e);
       }
       throw new VmException("cannot reach '" + where + "': " + e.getMessage(), Refusal.cure(e), e);
+    }
+  }
+
+  private static LibvirtDomain lookUp(LibvirtConnection connection, DomainAddress address)
+      throws LibvirtException {
+    if (address.isUuid()) {
+      try {
+        return connection.domainByUuid(address.domain());
+      } catch (LibvirtException e) {
+        // A domain's name may have the form of a UUID too.
+        if (e.code() != LibvirtException.NO_DOMAIN) {
+          throw e;
+        }
+      }
+    }
+    return connection.domain(address.domain());
+  }
+
+  @Override
+  public boolean storesDefinitions() {
+    return true;
+  }
+
+  @Override
+  public List<String> ids(String where) throws VmException {
+    Daemon daemon = daemon(DomainAddress.parse(where));
+    LibvirtConnection connection = open(daemon);
+    try {
+      return daemon.answer(() -> {
+        try (connection) {
+          return connection.domainUuids();
+        }
+      });
+    } catch (LibvirtException e) {
+      throw new VmException("cannot list libvirt's domains: " + e.getMessage(), Refusal.cure(e), e);
+    }
+  }
+
+  private Daemon daemon(DomainAddress address) {
+    return new Daemon(address.uri(), patience, () -> giveSign(address.uri()));
+  }
+
+  private LibvirtConnection open(Daemon daemon) throws VmException {
+    if (!LibvirtConnection.available()) {
+      throw new VmException(
+          "libvirt's C library (libvirt.so.0) is missing",
+          "Install it: libvirt0 on Debian and Ubuntu, libvirt-libs on Fedora and openSUSE.");
+    }
+    Long given = hung.get(daemon.uri());
+    if (given != null && System.nanoTime() - given < RECENT) {
+      throw daemon.hangs();
+    }
+    try {
+      return daemon.answer(() -> LibvirtConnection.open(daemon.uri()));
+    } catch (NoAnswerException e) {
+      hung.put(daemon.uri(), System.nanoTime());
+      throw e;
+    } catch (LibvirtException e) {
+      String cure = Refusal.cure(e);
+      throw new VmException(
+          "cannot reach libvirt: " + e.getMessage(),
+          cure.isEmpty() ? "Check that libvirtd or virtqemud is running." : cure,
+          e);
     }
   }
 

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.InsideSnapshots;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.ServedDisk;
@@ -15,9 +18,11 @@ import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -57,10 +62,55 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public List<VmDisk> disks() throws VmException {
-    return answer(domain::now).disks().stream()
-        .filter(disk -> disk.file().isPresent())
-        .map(disk -> new VmDisk(disk.device(), disk.file().orElseThrow(), disk.writable()))
-        .toList();
+    return answer(domain::ofGuest).disks().stream().flatMap(disk -> local(disk).stream()).toList();
+  }
+
+  private static Optional<VmDisk> local(DefinedDisk disk) {
+    return disk.file().map(file -> new VmDisk(disk.device(), file, disk.writable()));
+  }
+
+  @Override
+  public List<NonFileDisk> nonFileDisks() throws VmException {
+    return answer(domain::ofGuest).nonFileDisks();
+  }
+
+  @Override
+  public List<DiskReference> references() throws VmException {
+    return answer(() -> {
+      List<DiskReference> references = new ArrayList<>();
+      if (domain.calls().persistent()) {
+        references.addAll(references(new StoredDefinition(domain).read(), false));
+        new SavedDefinition(domain)
+            .read()
+            .ifPresent(saved -> references.addAll(references(saved, true)));
+      }
+      return references;
+    });
+  }
+
+  private static List<DiskReference> references(Definition definition, boolean saved) {
+    List<DiskReference> references = new ArrayList<>();
+    for (DefinedDisk disk : definition.disks()) {
+      boolean chain =
+          Xml.child(disk.element(), "backingStore")
+              .filter(below -> below.hasAttribute("type"))
+              .isPresent();
+      local(disk).ifPresent(file -> references.add(new DiskReference(file, saved, chain)));
+    }
+    return references;
+  }
+
+  @Override
+  public @Nullable ManagedSave managedSave() throws VmException {
+    DomainAddress address = new DomainAddress(daemon.uri(), domain.name());
+    return answer(new SavedDefinition(domain)::exists)
+        ? new ManagedSave(address.virsh("start"), address.virsh("managedsave-remove"))
+        : null;
+  }
+
+  @Override
+  public VmIdentity identity() throws VmException {
+    return new VmIdentity(refused(domain.calls()::uuid), domain.name());
   }
 
   @Override
@@ -98,7 +148,9 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public List<ServedDisk> served() throws VmException {
-    return answer(domain::now).disks().stream().flatMap(disk -> disk.served().stream()).toList();
+    return answer(domain::ofGuest).disks().stream()
+        .flatMap(disk -> disk.served().stream())
+        .toList();
   }
 
   @Override
@@ -207,6 +259,7 @@ final class LibvirtVm implements RunningVm {
   @Override
   public void moved(List<NewLayer> layers) throws VmException {
     answer(() -> {
+      new SavedDefinition(domain).follow(layers);
       new StoredDefinition(domain).follow(layers, domain.now());
       return true;
     });

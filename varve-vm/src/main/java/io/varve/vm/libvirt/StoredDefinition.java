@@ -39,7 +39,7 @@ record StoredDefinition(Domain domain) {
   }
 
   Definition read() throws LibvirtException {
-    return Definition.parse(domain.calls().xml(WHOLE));
+    return domain.parse(domain.calls().xml(WHOLE));
   }
 
   void write(Definition definition) throws LibvirtException {

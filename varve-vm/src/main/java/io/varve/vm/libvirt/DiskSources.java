@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.vm.NonFileDisk;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.w3c.dom.Element;
+
+/// Describes the storage devices of a domain that have no path on this host.
+final class DiskSources {
+  private static final Set<String> PERSISTENT_MEMORY = Set.of("nvdimm", "virtio-pmem");
+
+  private DiskSources() {}
+
+  /// @param devices the `devices` element of a definition
+  static List<NonFileDisk> nonFileDisks(Element devices) {
+    List<NonFileDisk> found = new ArrayList<>();
+    for (Element element : Xml.children(devices, "disk")) {
+      DefinedDisk disk = new DefinedDisk(element);
+      if (disk.file().isEmpty() && disk.served().isEmpty()) {
+        Xml.child(element, "source")
+            .flatMap(source -> describe(element.getAttribute("type"), source))
+            .ifPresent(
+                source -> found.add(new NonFileDisk(disk.device(), source, disk.writable())));
+      }
+    }
+    List<Element> hostDevices = Xml.children(devices, "hostdev");
+    for (int i = 0; i < hostDevices.size(); i++) {
+      Element device = hostDevices.get(i);
+      if (device.getAttribute("type").startsWith("scsi")) {
+        found.add(
+            new NonFileDisk(
+                "hostdev" + i, "SCSI passthrough device", Xml.child(device, "readonly").isEmpty()));
+      }
+    }
+    List<Element> modules = Xml.children(devices, "memory");
+    for (int i = 0; i < modules.size(); i++) {
+      String model = modules.get(i).getAttribute("model");
+      if (PERSISTENT_MEMORY.contains(model)) {
+        found.add(new NonFileDisk(model + i, "persistent memory", true));
+      }
+    }
+    return found;
+  }
+
+  /// Empty for a drive without a medium.
+  private static Optional<String> describe(String type, Element source) {
+    return Optional.ofNullable(
+        switch (type) {
+          case "file" ->
+              source.hasAttribute("fdgroup")
+                  ? "file descriptor group " + source.getAttribute("fdgroup")
+                  : null;
+          case "block" -> null;
+          case "volume" ->
+              source.hasAttribute("volume")
+                  ? "libvirt volume "
+                      + source.getAttribute("pool")
+                      + "/"
+                      + source.getAttribute("volume")
+                  : null;
+          case "network" ->
+              source.hasAttribute("protocol") ? "network disk " + network(source) : null;
+          case "dir" -> "directory " + source.getAttribute("dir");
+          case "nvme" -> "NVMe namespace " + source.getAttribute("namespace");
+          case "vhostuser" -> "vhost-user disk " + source.getAttribute("path");
+          default -> "disk of type '" + type + "'";
+        });
+  }
+
+  private static String network(Element source) {
+    String host = Xml.child(source, "host").map(each -> each.getAttribute("name")).orElse("");
+    return source.getAttribute("protocol")
+        + ":"
+        + (host.isEmpty() ? "" : "//" + host + "/")
+        + source.getAttribute("name");
+  }
+}
