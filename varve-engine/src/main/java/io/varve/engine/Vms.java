@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// VMs of this host that Varve can reach while they run. Only how to reach one is kept; what it has
@@ -41,6 +42,18 @@ public interface Vms {
   ///
   /// @param snapshot its name on each disk
   VmSnapshotOutcome snapshot(String name, String snapshot, VmSnapshotSpec spec);
+
+  /// Takes an atomic snapshot of all disks of a VM except these.
+  ///
+  /// @param excluded addresses with their pool
+  /// @throws RefusedException if no disk remains, or if memory is to be saved without all disks
+  default VmSnapshotOutcome snapshot(
+      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
+    if (!excluded.isEmpty()) {
+      throw new UnsupportedOperationException("this implementation cannot exclude disks");
+    }
+    return snapshot(name, snapshot, spec);
+  }
 
   /// Makes all disks of a VM what they were at a snapshot that each of them has: all, or none. Its
   /// UEFI variables and its TPM go back too, where they were kept. A VM that is off starts from

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.file.AtomicFile;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -28,7 +32,14 @@ public final class Offers {
   /// @param file may be missing
   public static Offers read(Path file) throws IOException {
     try {
-      return new Offers(file, Files.readAllLines(file).stream().filter(w -> !w.isBlank()).toList());
+      String text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+      if (text.indexOf('\0') >= 0 || text.indexOf('\ufffd') >= 0) {
+        throw new DamagedException(
+            ProblemCode.FOREIGN_FILE,
+            "the list of attached disks is damaged: " + file,
+            "Delete it, then attach the disks again: rm " + ShellWord.of(file));
+      }
+      return new Offers(file, text.lines().filter(w -> !w.isBlank()).toList());
     } catch (NoSuchFileException _) {
       return new Offers(file, List.of());
     }

@@ -30,6 +30,9 @@ public final class NotesFile {
   /// The kind of a note that a disk has a copy elsewhere.
   public static final String COPY = "copy";
 
+  /// The kind of a note that holds a schedule.
+  public static final String SCHEDULE = "schedule";
+
   /// The folder beside it for copies that are on their way into the pool.
   public static final String RECEIVING = "receiving";
 

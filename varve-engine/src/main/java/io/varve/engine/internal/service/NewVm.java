@@ -34,7 +34,7 @@ final class NewVm {
   void add(VmBook.Entry vm) throws IOException {
     VmBook book = parts.runners().book();
     boolean expected = book.isExpected(vm.name());
-    if (expected || book.find(vm.name()).isEmpty()) {
+    if (expected || book.find(vm.name()).map(VmBook.Entry::isDamaged).orElse(true)) {
       requireOther(vm, disks(vm));
     }
     if (expected) {

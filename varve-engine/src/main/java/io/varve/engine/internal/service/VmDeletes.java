@@ -8,6 +8,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -182,6 +183,7 @@ final class VmDeletes {
         Files.deleteIfExists(file);
       }
     }
+    NotesFile.ofHome(parts.context()).change(notes -> notes.remove(NotesFile.SCHEDULE, vm));
     parts.runners().book().remove(vm);
     return outcomes;
   }

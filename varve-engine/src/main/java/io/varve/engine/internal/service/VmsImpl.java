@@ -43,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The verbs on VMs.
@@ -130,13 +131,30 @@ final class VmsImpl implements Vms {
 
   @Override
   public VmSnapshotOutcome snapshot(String name, String snapshot, VmSnapshotSpec spec) {
-    Names.check("snapshot", snapshot);
-    return Problems.guard(() -> Call.asOneLook(() -> take(name, snapshot, spec)));
+    return snapshot(name, snapshot, spec, Set.of());
   }
 
-  private VmSnapshotOutcome take(String name, String snapshot, VmSnapshotSpec spec)
+  @Override
+  public VmSnapshotOutcome snapshot(
+      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
+    Names.check("snapshot", snapshot);
+    return Problems.guard(() -> Call.asOneLook(() -> take(name, snapshot, spec, excluded)));
+  }
+
+  private VmSnapshotOutcome take(
+      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded)
       throws IOException {
     VmDisks.Own own = disks.of(name);
+    List<DiskAddress> included =
+        own.disks().stream().filter(disk -> !excluded.contains(disk)).toList();
+    if (included.isEmpty() || (spec.memory() && !excluded.isEmpty())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "a snapshot of VM '%s' needs %s"
+              .formatted(
+                  name, spec.memory() ? "all disks to save its memory" : "at least one disk"),
+          "Exclude fewer disks.");
+    }
     if (!own.runs() && spec.quiesce()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -152,7 +170,7 @@ final class VmsImpl implements Vms {
     return parts
         .verbs()
         .onDisks(
-            own.disks(),
+            included,
             found -> {
               boolean inside = VmsInside.isFor(name, found);
               for (Resolver.Found disk : found) {

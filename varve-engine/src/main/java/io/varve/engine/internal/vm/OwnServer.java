@@ -3,6 +3,7 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ public final class OwnServer {
   /// Its address, or null if none was announced.
   public @Nullable String address() throws IOException {
     try {
-      String text = Files.readString(note).strip();
+      String text = new String(Files.readAllBytes(note), StandardCharsets.UTF_8).strip();
       return is(text) ? text : null;
     } catch (NoSuchFileException _) {
       return null;

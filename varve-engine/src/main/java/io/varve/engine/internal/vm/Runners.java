@@ -81,6 +81,7 @@ public final class Runners {
 
   /// A VM that did not answer is not asked again in the same call.
   public static Runner connect(VmBook.Entry entry) throws VmException {
+    entry.requireIntact();
     VmException silent = Call.silent(entry.address());
     if (silent != null) {
       throw new VmException(String.valueOf(silent.getMessage()), silent.cure(), silent);

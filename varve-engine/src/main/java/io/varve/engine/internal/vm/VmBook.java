@@ -6,6 +6,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class VmBook {
   private static final String FOLDER = "vms";
   private static final String NO_ID = "-";
+  private static final String DAMAGED = "damaged:";
   private static final String EXPECTED = "expected";
 
   private final Path folder;
@@ -47,6 +49,23 @@ public final class VmBook {
   public record Entry(String name, String address, List<Seen> lastSeen) {
     public Entry(String name, String address) {
       this(name, address, List.of());
+    }
+
+    /// True if its file is empty or malformed. Such a VM is listed as unreachable, and can be
+    /// removed or added again; other VMs are not affected.
+    public boolean isDamaged() {
+      return address.startsWith(DAMAGED);
+    }
+
+    void requireIntact() throws VmException {
+      if (isDamaged()) {
+        throw new VmException(
+            "the record of VM '%s' is empty or damaged: %s"
+                .formatted(name, address.substring(DAMAGED.length())),
+            ("Register it again: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. Or remove the"
+                    + " record: varve vm remove %s.")
+                .formatted(name, name));
+      }
     }
   }
 
@@ -98,6 +117,10 @@ public final class VmBook {
 
   public void add(Entry entry) throws IOException {
     AtomicFile.createFolder(folder);
+    if (find(entry.name()).filter(Entry::isDamaged).isPresent()) {
+      write(entry);
+      return;
+    }
     try {
       AtomicFile.of(folder.resolve(entry.name())).create(text(entry));
     } catch (FileAlreadyExistsException _) {
@@ -124,13 +147,13 @@ public final class VmBook {
 
   /// True for a clone of which nobody has told yet where it is.
   public boolean isExpected(String name) throws IOException {
-    return Files.exists(clone(name)) && Args.decode(Files.readString(clone(name))).flag(EXPECTED);
+    return Files.exists(clone(name)) && decode(clone(name)).flag(EXPECTED);
   }
 
   /// Notes where an expected clone is.
   public void move(Entry clone) throws IOException {
     write(new Entry(clone.name(), clone.address(), require(clone.name()).lastSeen()));
-    Args args = Args.decode(Files.readString(clone(clone.name()))).with(EXPECTED, false);
+    Args args = decode(clone(clone.name())).with(EXPECTED, false);
     AtomicFile.of(clone(clone.name())).write(args.encode());
   }
 
@@ -138,8 +161,8 @@ public final class VmBook {
   public List<Path> madeFor(String name) throws IOException {
     List<Path> files = new ArrayList<>();
     if (Files.exists(clone(name))) {
-      Args args = Args.decode(Files.readString(clone(name)));
-      for (int i = 0; i < args.number("files"); i++) {
+      Args args = decode(clone(name));
+      for (int i = 0; args.textOrNull("file-" + i) != null; i++) {
         files.add(Path.of(args.text("file-" + i)));
       }
     }
@@ -174,7 +197,7 @@ public final class VmBook {
   public void sawFiles(String name, List<VmFile> files) throws IOException {
     Args args = new Args();
     files.forEach(file -> args.with(file.name(), file.file()));
-    if (Files.exists(places(name)) && Files.readString(places(name)).equals(args.encode())) {
+    if (Files.exists(places(name)) && decode(places(name)).encode().equals(args.encode())) {
       return;
     }
     AtomicFile.of(places(name)).write(args.encode());
@@ -184,7 +207,7 @@ public final class VmBook {
   public Optional<Path> place(String name, String file) throws IOException {
     Path places = places(name);
     return Files.exists(places)
-        ? Optional.ofNullable(Args.decode(Files.readString(places)).textOrNull(file)).map(Path::of)
+        ? Optional.ofNullable(decode(places).textOrNull(file)).map(Path::of)
         : Optional.empty();
   }
 
@@ -214,8 +237,21 @@ public final class VmBook {
     return file.getFileName().toString().startsWith(".");
   }
 
+  /// Malformed bytes are replaced, so that damage shows as missing values.
+  private static Args decode(Path file) throws IOException {
+    return Args.decode(new String(Files.readAllBytes(file), StandardCharsets.UTF_8));
+  }
+
   private static Entry read(Path file) throws IOException {
-    Args args = Args.decode(Files.readString(file, StandardCharsets.UTF_8));
+    String name = file.getFileName().toString();
+    try {
+      return parse(name, decode(file));
+    } catch (IllegalStateException | IllegalArgumentException _) {
+      return new Entry(name, DAMAGED + file);
+    }
+  }
+
+  private static Entry parse(String name, Args args) {
     List<String> disks = args.list("disks");
     // Notes of older versions have no ids.
     List<String> ids = args.textOrNull("ids") == null ? List.of() : args.list("ids");
@@ -224,6 +260,6 @@ public final class VmBook {
       String id = i < ids.size() ? ids.get(i) : NO_ID;
       seen.add(new Seen(disks.get(i), id.equals(NO_ID) ? null : UUID.fromString(id)));
     }
-    return new Entry(file.getFileName().toString(), args.text("address"), seen);
+    return new Entry(name, args.text("address"), seen);
   }
 }
