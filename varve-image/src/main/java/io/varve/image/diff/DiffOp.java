@@ -69,7 +69,11 @@ public final class DiffOp {
   }
 
   private void sweep(Sides sides) throws IOException {
-    long limit = to.size();
+    // A layer hides its backing file beyond its own end, without holding anything there.
+    long limit = Math.min(to.size(), smallest(to, sides.toAbove));
+    if (from != null) {
+      limit = Math.min(limit, smallest(from, sides.fromAbove));
+    }
     PriorityQueue<HeldCursor> cursors =
         new PriorityQueue<>(Comparator.comparingLong(HeldCursor::start));
     addAll(cursors, to.layers(sides.toAbove), limit);
@@ -87,6 +91,11 @@ public final class DiffOp {
         cursors.add(next);
       }
     }
+    classify(limit, to.size());
+  }
+
+  private static long smallest(Chain chain, int layers) throws IOException {
+    return chain.layers(layers).stream().mapToLong(Layer::size).min().orElse(Long.MAX_VALUE);
   }
 
   private static void addAll(PriorityQueue<HeldCursor> cursors, List<Layer> layers, long limit)
