@@ -85,6 +85,14 @@ public interface Disks {
   /// @param disk or the snapshot that it is to go back to
   default void requireUnused(DiskAddress disk) {}
 
+  /// True only if a new snapshot would provably equal the disk's current one. False for a disk
+  /// without a snapshot of its own in its chain, and while a program has it open for writing.
+  ///
+  /// @throws VarveException if the disk cannot be checked
+  default boolean isUnchanged(DiskAddress disk) {
+    return false;
+  }
+
   /// What [#delete] would free and move, to the byte, as if nothing could come back.
   ///
   /// @param withSnapshots as there

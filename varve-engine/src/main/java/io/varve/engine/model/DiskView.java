@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// @param snapshots that can be named with `disk@name`
 /// @param parent name of the snapshot that the disk stands on ("you are here"), or null for none;
 ///   of the form `disk@snapshot` where it is another disk's
-/// @param changedSince true if anything was written since that snapshot; on a disk without
-///   snapshots if anything was written at all
+/// @param changedSince false only if the disk provably has the content and size of that snapshot,
+///   or is empty and has none. True while a program has it open for writing
 /// @param clonedFrom `disk@snapshot` that it is a fast clone of while that exists, or null
 /// @param space of the active layer alone
 /// @param problem why the disk cannot be used now (a missing file, say), or null

@@ -16,11 +16,10 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Room;
-import io.varve.engine.internal.tree.FileFacts;
+import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
@@ -360,15 +359,7 @@ public final class ApplyStream {
 
   /// True if the disk is exactly what the snapshot is.
   private boolean standsOn(Resolver.Found found, SnapshotRow snapshot) throws IOException {
-    LayerRow active = parts.context().read(tx -> tx.layer(found.disk().activeLayer())).orElse(null);
-    if (active == null || !snapshot.layer().equals(active.parent())) {
-      return false;
-    }
-    LayerRow base = parts.context().read(tx -> Layers.require(tx, snapshot.layer()));
-    try (Qcow2Layer top = LayerFiles.openToLook(found.site().file(active));
-        Qcow2Layer below = LayerFiles.openToLook(found.site().file(base))) {
-      return top.size() == below.size() && !FileFacts.holdsAnything(top);
-    }
+    return DiskChanges.equalsSnapshot(parts.context(), found, snapshot);
   }
 
   /// Moves the disk to the received snapshot, under the lock; what it was is asked again.

@@ -121,6 +121,11 @@ public final class Verbs {
     waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
   }
 
+  /// See [WaitingClients#requireNone].
+  public void requireNoPendingWrites(Resolver.Found found) throws IOException {
+    waiting.requireNone(List.of(found.disk().id()));
+  }
+
   /// See [WaitingClients#requireNameUnused].
   public void requireNameUnused(Resolver.Found found) throws IOException {
     // Returns once the server has closed a disk that its last client has just left.

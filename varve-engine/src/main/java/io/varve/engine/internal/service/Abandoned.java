@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.tree.FileFacts;
+import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -45,24 +45,33 @@ final class Abandoned {
     }
   }
 
-  private boolean anyChanged(List<Resolver.Found> disks) throws IOException {
+  private boolean anyChanged(List<Resolver.Found> disks) {
+    if (!disks.stream().allMatch(this::hasReadableActiveLayer)) {
+      return false;
+    }
     for (Resolver.Found disk : disks) {
-      LayerRow active =
-          parts.context().read(tx -> tx.layer(disk.disk().activeLayer())).orElse(null);
-      if (active == null) {
-        // A disk without its newest layer has nothing that could come back.
-        return false;
-      }
-      try (Qcow2Layer layer = LayerFiles.openToLook(disk.site().file(active))) {
-        if (FileFacts.holdsAnything(layer)) {
+      try {
+        if (!DiskChanges.isUnchanged(parts.context(), disk)) {
           return true;
         }
       } catch (IOException _) {
-        // Likewise: a revert is what mends it.
-        return false;
+        // Its chain is damaged, so its state could not be restored. The caller has confirmed.
       }
     }
     return false;
+  }
+
+  /// A revert is the repair for a damaged active layer, which cannot be frozen as a snapshot.
+  private boolean hasReadableActiveLayer(Resolver.Found disk) {
+    LayerRow active = parts.context().read(tx -> tx.layer(disk.disk().activeLayer())).orElse(null);
+    if (active == null) {
+      return false;
+    }
+    try (Qcow2Layer _ = LayerFiles.openToLook(disk.site().file(active))) {
+      return true;
+    } catch (IOException _) {
+      return false;
+    }
   }
 
   private boolean isFree(List<Resolver.Found> disks, String name) throws IOException {

@@ -21,6 +21,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.space.ChainHealth;
 import io.varve.engine.internal.space.DiskViews;
+import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -342,6 +343,24 @@ final class DisksImpl implements Disks {
               }
               return true;
             });
+  }
+
+  @Override
+  public boolean isUnchanged(DiskAddress disk) {
+    return parts
+        .verbs()
+        .opening(
+            disk.diskOnly(),
+            found -> {
+              // A server that crashed may still have writes to replay.
+              parts.verbs().requireNoPendingWrites(found);
+              return DiskChanges.isUnchanged(parts.context(), found) && hasOwnParent(found);
+            });
+  }
+
+  private boolean hasOwnParent(Resolver.Found found) {
+    String parent = parts.diskViews().of(found).parent();
+    return parent != null && !parent.contains("@");
   }
 
   @Override

@@ -10,8 +10,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Family;
-import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskView;
@@ -92,14 +92,15 @@ public final class DiskViews {
     Path file = found.site().file(active);
     try {
       LayerSpaces.LayerSpace said = spaces.of(file);
-      Look look = new Look(said.size(), said.holdsAnything(), said.space());
       List<InternalSnapshot> inside = List.of();
       if (!said.inside().isEmpty()) {
         try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
           inside = layer.snapshots().list();
-          look = new Look(said.size(), changed(layer, inside, disk), said.space());
         }
       }
+      // The cache may show that a disk has changed, but never that it has not.
+      boolean changed = (inside.isEmpty() && said.holdsAnything()) || !isUnchanged(found);
+      Look look = new Look(said.size(), changed, said.space());
       String problem =
           said.frozen()
               ? "it has gone on in a newer file than the books of its pool tell: varve pool rescan "
@@ -131,15 +132,16 @@ public final class DiskViews {
   ///
   /// @param size in bytes, or -1 where it was not read
   private record Look(long size, boolean changed, SpaceView space) {
-    static final Look NOTHING = new Look(-1, false, SpaceView.NONE);
+    static final Look NOTHING = new Look(-1, true, SpaceView.NONE);
   }
 
-  private static boolean changed(Qcow2Layer layer, List<InternalSnapshot> inside, DiskRow disk)
-      throws IOException {
-    InternalSnapshot stood = standsOn(inside, disk);
-    return stood == null
-        ? FileFacts.holdsAnything(layer)
-        : FileFacts.differ(layer, layer.snapshots().view(stood));
+  private boolean isUnchanged(Resolver.Found found) {
+    try {
+      return DiskChanges.isUnchanged(context, found);
+    } catch (IOException _) {
+      // Not proved, so reported as changed. ChainHealth names a damaged backing file.
+      return false;
+    }
   }
 
   private static @Nullable InternalSnapshot standsOn(List<InternalSnapshot> inside, DiskRow disk) {
