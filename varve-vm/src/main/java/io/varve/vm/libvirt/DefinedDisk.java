@@ -15,6 +15,9 @@ import org.w3c.dom.Element;
 ///
 /// @param element the XML, which this changes in place
 record DefinedDisk(Element element) {
+  /// Attributes of `driver` that do not apply to an NBD export.
+  private static final List<String> FILE_ONLY = List.of("io", "discard_no_unref");
+
   /// How the domain names it, such as `vda`.
   String device() {
     return Xml.child(element, "target").map(target -> target.getAttribute("dev")).orElse("");
@@ -36,6 +39,7 @@ record DefinedDisk(Element element) {
     return file().filter(own -> files.stream().anyMatch(each -> isSame(own, each))).isPresent();
   }
 
+  /// A file that was deleted or cannot be examined equals only its own path.
   private static boolean isSame(Path one, Path other) {
     try {
       return Files.isSameFile(one, other);
@@ -83,11 +87,15 @@ record DefinedDisk(Element element) {
         .isPresent();
   }
 
-  /// Lets the server give it. What is about a file goes: the server opens that.
+  /// Switches the disk to the server's NBD export. Settings that libvirt accepts only for a qcow2
+  /// file are saved for [#giveBack].
   void takeFrom(GivenDisk disk) {
+    if (file().isPresent()) {
+      new SavedDiskSettings(element).save(disk.name());
+    }
     element.setAttribute("type", "network");
-    Xml.children(element, "source").forEach(element::removeChild);
-    Xml.children(element, "backingStore").forEach(element::removeChild);
+    Xml.remove(element, "source");
+    Xml.remove(element, "backingStore");
     Element source = Xml.add(element, "source");
     source.setAttribute("protocol", "nbd");
     source.setAttribute("name", disk.name());
@@ -98,12 +106,12 @@ record DefinedDisk(Element element) {
         .setAttribute("delay", Integer.toString(GivenDisk.PATIENCE_SECONDS));
     Element driver = driver();
     driver.setAttribute("type", "raw");
-    driver.removeAttribute("io");
     if (!driver.hasAttribute("error_policy")) {
-      // Where QEMU does not wait for the server, the guest is paused and meets no error.
+      // If QEMU does not wait for the server, the guest is paused instead of getting I/O errors.
       driver.setAttribute("error_policy", "stop");
     }
-    Xml.children(driver, "metadata_cache").forEach(driver::removeChild);
+    FILE_ONLY.forEach(driver::removeAttribute);
+    Xml.remove(driver, "metadata_cache");
   }
 
   /// libvirt before 9.2 drops that element without an error.
@@ -113,14 +121,57 @@ record DefinedDisk(Element element) {
         .isPresent();
   }
 
-  /// The file takes the place of the server.
-  void giveBack(GivenDisk disk) {
-    Xml.children(element, "source").forEach(element::removeChild);
-    pointAt(disk.files().getFirst());
+  /// The inverse of [#takeFrom]. Changes made to the disk in the meantime are kept.
+  ///
+  /// @param file the active layer, which may differ from the file before [#takeFrom]
+  void giveBack(Path file) {
+    String export = served().orElseThrow().name();
+    Xml.remove(element, "source");
+    SavedDiskSettings saved = new SavedDiskSettings(element);
+    pointAt(file);
+    saved.find(export).map(DefinedDisk::new).ifPresent(before -> restore(before, file));
+    saved.delete(export);
   }
 
-  /// Takes it out of the definition.
+  private void restore(DefinedDisk before, Path file) {
+    takeFileSettings(before);
+    boolean block = before.element.getAttribute("type").equals("block");
+    element.setAttribute("type", block ? "block" : "file");
+    Xml.child(element, "source")
+        .orElseThrow()
+        .setAttribute(block ? "dev" : "file", file.toString());
+    Element driver = driver();
+    Element old = before.driver();
+    if (old.hasAttribute("type")) {
+      driver.setAttribute("type", old.getAttribute("type"));
+    }
+    for (String name : FILE_ONLY) {
+      if (old.hasAttribute(name) && !driver.hasAttribute(name)) {
+        driver.setAttribute(name, old.getAttribute(name));
+      }
+    }
+    // libvirt rejects native I/O if the cache mode has been changed to a buffered one.
+    if (driver.getAttribute("io").equals("native")
+        && !List.of("none", "directsync").contains(driver.getAttribute("cache"))) {
+      driver.removeAttribute("io");
+    }
+    if (!old.hasAttribute("error_policy") && driver.getAttribute("error_policy").equals("stop")) {
+      driver.removeAttribute("error_policy");
+    }
+  }
+
+  /// Copies the source and the metadata cache size, which libvirt stores per file.
+  void takeFileSettings(DefinedDisk other) {
+    Xml.remove(element, "source");
+    Xml.children(other.element, "source").forEach(source -> Xml.addCopy(element, source));
+    Xml.remove(driver(), "metadata_cache");
+    Xml.descendants(other.element, "driver", "metadata_cache")
+        .forEach(cache -> Xml.addCopy(driver(), cache));
+  }
+
+  /// Removes the disk from the definition.
   void remove() {
+    served().ifPresent(disk -> new SavedDiskSettings(element).delete(disk.name()));
     element.getParentNode().removeChild(element);
   }
 

@@ -24,13 +24,14 @@ record Restart(Domain domain, List<NewLayer> layers) {
     Definition old = stored.read();
     Definition next = stored.read();
     for (NewLayer layer : layers) {
-      next.disk(layer.disk().device())
-          .orElseThrow(() ->
-              new VmException(
-                  "the stored definition of '%s' has no disk %s"
-                      .formatted(domain.name(), layer.disk().device()),
-                  "Add it there, or stop the VM and start it yourself."))
-          .pointAt(layer.file());
+      List<DefinedDisk> disks = StoredDefinition.disksOf(layer, next, running);
+      if (disks.isEmpty()) {
+        throw new VmException(
+            "the stored definition of '%s' no longer has the file of disk %s"
+                .formatted(domain.name(), layer.disk().device()),
+            "Add the disk with virsh edit, or shut the VM down and revert without --restart.");
+      }
+      disks.forEach(disk -> disk.pointAt(layer.file()));
     }
     // An earlier call may have been cut short here.
     if (domain.state() != VmState.OFF) {

@@ -4,7 +4,6 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.NewLayer;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
@@ -52,14 +51,16 @@ final class SnapshotXml {
 
   private static void switchTo(Element order, DefinedDisk disk, Path layer) {
     order.setAttribute("type", "file");
-    Xml.add(order, "driver").setAttribute("type", "qcow2");
+    Element driver = Xml.add(order, "driver");
+    driver.setAttribute("type", "qcow2");
     Element source = Xml.add(order, "source");
     source.setAttribute("file", layer.toString());
-    // The owner of the disk's file is told for each file anew; libvirt does not hand it on.
-    Xml.child(disk.element(), "source").stream()
-        .flatMap(old -> Xml.children(old, "seclabel").stream())
+    // libvirt stores these two settings per file and does not pass them on to the overlay.
+    Xml.descendants(disk.element(), "driver", "metadata_cache")
+        .forEach(cache -> Xml.addCopy(driver, cache));
+    Xml.descendants(disk.element(), "source", "seclabel").stream()
+        // Not a setting: libvirt adds it when a file system does not support labels.
         .filter(label -> !label.hasAttribute("labelskip"))
-        .map(label -> Objects.requireNonNull(order.getOwnerDocument()).importNode(label, true))
-        .forEach(source::appendChild);
+        .forEach(label -> Xml.addCopy(source, label));
   }
 }

@@ -5,37 +5,60 @@ import io.varve.engine.vm.NewLayer;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Path;
-import java.util.HashSet;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
-/// The definition that a domain has from its next start on.
+/// The persistent definition of a domain, which applies from its next start.
 ///
-/// It names the newest layer of a disk and none below it. libvirt writes the whole chain there at
-/// each switch; a domain whose chain names a file that was merged away does not start.
+/// It must name only the active layer of each disk. libvirt writes the whole backing chain there at
+/// each snapshot, and a domain does not start once a file in that chain has been merged.
 record StoredDefinition(Domain domain) {
-  /// With passwords, which would be lost when it is stored again.
+  /// Includes passwords, which would otherwise be lost when the definition is written back.
   private static final int WHOLE = LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE;
 
-  /// Names the layers that the VM writes into. A disk that the definition has with another file,
-  /// which is no part of its chain, is left alone: the user has a plan with it.
+  /// Points the disks at their new layers. A disk that the user has pointed at an unrelated file is
+  /// left alone.
   ///
-  /// @param before what the domain ran with before the switch
+  /// @param before the live definition before the switch
   void follow(List<NewLayer> layers, Definition before) throws LibvirtException {
+    follow(layers, before, null);
+  }
+
+  /// Also undoes the side effect of a live snapshot, in which libvirt overwrites the per-file
+  /// settings of the stored disk with those of the live one.
+  ///
+  /// @param settings the stored definition before the snapshot
+  void follow(List<NewLayer> layers, Definition before, @Nullable Definition settings)
+      throws LibvirtException {
     if (!domain.calls().persistent()) {
       return;
     }
     Definition stored = read();
     for (NewLayer layer : layers) {
-      String device = layer.disk().device();
-      Set<Path> ours = new HashSet<>(List.of(layer.file(), layer.disk().file()));
-      before.disk(device).map(DefinedDisk::chain).ifPresent(ours::addAll);
-      stored
-          .disk(device)
-          .filter(disk -> disk.file().filter(ours::contains).isPresent())
-          .ifPresent(disk -> disk.pointAt(layer.file()));
+      for (DefinedDisk disk : disksOf(layer, stored, before)) {
+        if (settings != null) {
+          disksOf(layer, settings, before).stream()
+              .filter(old -> old.device().equals(disk.device()))
+              .forEach(disk::takeFileSettings);
+        }
+        disk.pointAt(layer.file());
+      }
     }
     write(stored);
+  }
+
+  /// The disks of a stored definition that a new layer belongs to. They are matched by file,
+  /// because a pending edit may have moved a disk to another device.
+  static List<DefinedDisk> disksOf(NewLayer layer, Definition stored, Definition live) {
+    List<Path> files = new ArrayList<>(List.of(layer.file(), layer.disk().file()));
+    // Backing files may belong to a template that another device reads.
+    List<Path> chain = live.disk(layer.disk().device()).map(DefinedDisk::chain).orElse(List.of());
+    return stored.disks().stream()
+        .filter(disk ->
+            disk.isOneOf(files)
+                || (disk.device().equals(layer.disk().device()) && disk.isOneOf(chain)))
+        .toList();
   }
 
   Definition read() throws LibvirtException {

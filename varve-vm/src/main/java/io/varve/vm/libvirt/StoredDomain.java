@@ -77,7 +77,7 @@ record StoredDomain(Domain domain) implements StoredVm {
       if (disk.isEmpty()) {
         return null;
       }
-      disk.get().giveBack(given);
+      disk.get().giveBack(given.files().getFirst());
       stored.write(definition);
       return disk.get().device();
     } catch (LibvirtException e) {

@@ -33,6 +33,8 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     for (NewLayer layer : layers) {
       requireUnused(running, layer);
     }
+    StoredDefinition stored = new StoredDefinition(domain);
+    Definition settings = domain.calls().persistent() ? stored.read() : null;
     List<String> troubles = new ArrayList<>();
     int frozen = order.quiesce() ? domain.calls().fileSystems() : 0;
     try {
@@ -42,7 +44,7 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       troubles.add(goOn(before, e));
     }
     try {
-      new StoredDefinition(domain).follow(layers, running);
+      stored.follow(layers, running, settings);
     } catch (LibvirtException e) {
       troubles.add(
           "The stored definition of '%s' names layers that may be merged away: %s."

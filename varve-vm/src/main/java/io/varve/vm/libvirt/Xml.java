@@ -98,6 +98,25 @@ final class Xml {
     return found;
   }
 
+  /// The elements at a path of names below `parent`.
+  static List<Element> descendants(Element parent, String... path) {
+    List<Element> found = List.of(parent);
+    for (String name : path) {
+      found = found.stream().flatMap(each -> children(each, name).stream()).toList();
+    }
+    return found;
+  }
+
+  /// Removes all children with this name.
+  static void remove(Element parent, String name) {
+    children(parent, name).forEach(parent::removeChild);
+  }
+
+  /// Appends a deep copy of an element, which may belong to another document.
+  static void addCopy(Element parent, Element original) {
+    parent.appendChild(parent.getOwnerDocument().importNode(original, true));
+  }
+
   /// A new last child.
   static Element add(Element parent, String name) {
     Element child = parent.getOwnerDocument().createElementNS(null, name);

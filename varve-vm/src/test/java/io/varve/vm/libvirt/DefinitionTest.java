@@ -143,7 +143,7 @@ class DefinitionTest {
         .doesNotContain("/pool/");
     Definition stored = Definition.parse(definition.xml());
     assertThat(stored.diskFor(given, stored).device()).isEqualTo("vda");
-    stored.diskFor(given, stored).giveBack(given);
+    stored.diskFor(given, stored).giveBack(given.files().getFirst());
     assertThat(stored.disks().getFirst().file()).contains(Path.of("/pool/newest.qcow2"));
     assertThat(stored.xml()).doesNotContain("nbd");
   }

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/// A home with the pool `p` beside a libvirt daemon, for domains without a guest operating system.
+final class LibvirtBed implements AutoCloseable {
+  private static final Pattern DISK = Pattern.compile("(?s)<disk .*?</disk>");
+
+  final Cli cli;
+
+  /// Writable for the daemon's QEMU.
+  final Path folder;
+
+  private final LibvirtDaemon daemon;
+
+  LibvirtBed(LibvirtDaemon daemon) throws IOException {
+    this.daemon = daemon;
+    folder = Files.createTempDirectory(daemon.images(), "");
+    Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
+    LibvirtDaemon.give(folder);
+    cli = new Cli(folder.resolve("home"));
+    cli.ok("pool", "create", "p", folder.resolve("pool").toString());
+  }
+
+  /// Creates a disk in the pool and returns its file.
+  Path disk(String name) throws IOException {
+    cli.ok("disk", "create", "p/" + name, "8M");
+    LibvirtDaemon.give(file(name));
+    return file(name);
+  }
+
+  /// The active layer of a disk.
+  Path file(String disk) {
+    return Path.of(cli.ok("disk", "path", disk).out().strip());
+  }
+
+  /// Creates a raw image outside the pool.
+  Path image(String name) throws IOException {
+    Path file = Files.write(folder.resolve(name), new byte[1 << 20]);
+    LibvirtDaemon.give(file);
+    return file;
+  }
+
+  /// Creates a disk in the pool and returns a plain `disk` element for it.
+  String diskXml(String name, String device) throws IOException {
+    return """
+    <disk type='file' device='disk'>
+      <driver name='qemu' type='qcow2'/><source file='%s'/><target dev='%s'/>
+    </disk>
+    """
+        .formatted(disk(name), device);
+  }
+
+  /// Defines a domain and adds it to Varve.
+  ///
+  /// @param elements further children of `domain`, among them `devices`
+  void define(String vm, String elements) throws IOException {
+    store(
+        """
+        <domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+          <name>%s</name>
+          <memory unit='MiB'>32</memory>
+          <os><type arch='x86_64' machine='pc'>hvm</type></os>
+          <features><acpi/></features>
+          %s
+        </domain>
+        """
+            .formatted(vm, elements));
+    // libvirt sorts the disks by bus only once it has filled in the default buses.
+    store(stored(vm));
+    add(vm);
+  }
+
+  void add(String vm) {
+    cli.ok("vm", "add", vm, "--libvirt", daemon.uri() + "#" + vm);
+  }
+
+  /// As `virsh define`.
+  void store(String xml) throws IOException {
+    virsh("define", Files.writeString(folder.resolve("domain.xml"), xml).toString());
+  }
+
+  /// Runs a `virsh` command that must succeed.
+  String virsh(String... arguments) throws IOException {
+    return daemon.virsh(arguments).ok().out();
+  }
+
+  /// Starts QEMU with its processors paused, which costs no CPU time.
+  void start(String vm) throws IOException {
+    virsh("start", vm, "--paused");
+  }
+
+  String stored(String vm) throws IOException {
+    return virsh("dumpxml", vm, "--inactive", "--security-info");
+  }
+
+  /// The stored definition, without the names of layers.
+  String settings(String vm) throws IOException {
+    return withoutLayers(stored(vm));
+  }
+
+  /// The disks of the live definition, without the names of layers and the backing chains.
+  String liveDiskSettings(String vm) throws IOException {
+    return DISK.matcher(virsh("dumpxml", vm))
+        .results()
+        .map(MatchResult::group)
+        .map(disk -> disk.replaceAll("(?s)\\s*<backingStore(.*</backingStore>|/>)", ""))
+        .map(disk -> withoutLayers(disk.replaceAll(" index='\\d+'", "")))
+        .collect(Collectors.joining("\n"));
+  }
+
+  private static String withoutLayers(String xml) {
+    return xml.replaceAll("layers/[-0-9a-f]{36}\\.qcow2", "layers/LAYER");
+  }
+
+  /// Removes all domains of the daemon.
+  @Override
+  public void close() throws IOException {
+    for (String vm : virsh("list", "--all", "--name").strip().lines().toList()) {
+      // The first command fails for a domain that is off; the second runs regardless.
+      daemon.virsh("destroy %s; undefine %s --managed-save --nvram".formatted(vm, vm));
+    }
+  }
+}

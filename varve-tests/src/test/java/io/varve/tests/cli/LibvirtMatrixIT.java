@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/// Configurations of libvirt domains against snapshot, delete, revert and clone. Each operation
+/// changes only the files of the disks, and the domain still starts afterwards.
+@Tag("interop")
+class LibvirtMatrixIT {
+  private static LibvirtDaemon daemon;
+
+  /// Creates the disks of the domain `web` and returns its elements, see [LibvirtBed#define].
+  private interface Elements {
+    String of(LibvirtBed bed) throws IOException;
+  }
+
+  /// A configuration.
+  ///
+  /// @param snapshotNames what the output of each snapshot must name
+  /// @param cloneNames what the output of the clone must name
+  /// @param cloneLacks text of the original's definition that must not be in the clone's
+  private record Row(
+      String name,
+      Elements elements,
+      List<String> snapshotNames,
+      List<String> cloneNames,
+      List<String> cloneLacks) {
+    Row(String name, Elements elements) {
+      this(name, elements, List.of(), List.of(), List.of());
+    }
+
+    Row snapshotNames(String... text) {
+      return new Row(name, elements, List.of(text), cloneNames, cloneLacks);
+    }
+
+    Row cloneNames(String... text) {
+      return new Row(name, elements, snapshotNames, List.of(text), cloneLacks);
+    }
+
+    Row cloneLacks(String... text) {
+      return new Row(name, elements, snapshotNames, cloneNames, List.of(text));
+    }
+
+    @Override
+    public String toString() {
+      return name;
+    }
+  }
+
+  static Stream<Row> rows() {
+    return Stream.of(
+        new Row("tuned disks, one on virtio-scsi with an iothread", LibvirtMatrixIT::tunedDisks),
+        new Row("disks outside the pool", LibvirtMatrixIT::disksOutside)
+            .snapshotNames("vdb")
+            .cloneNames("vdb")
+            .cloneLacks("data.img"));
+  }
+
+  private static String tunedDisks(LibvirtBed bed) throws IOException {
+    return """
+    <iothreads>1</iothreads>
+    <metadata><app:note xmlns:app='urn:example'>kept</app:note></metadata>
+    <devices>
+      <controller type='scsi' model='virtio-scsi'><driver iothread='1'/></controller>
+      <disk type='file' device='disk'>
+        <driver name='qemu' type='qcow2' cache='writeback' io='threads' discard='ignore'
+                detect_zeroes='on' error_policy='report'>
+          <metadata_cache><max_size unit='bytes'>4194304</max_size></metadata_cache>
+        </driver>
+        <source file='%s' startupPolicy='mandatory'><seclabel model='none' relabel='no'/></source>
+        <iotune><total_iops_sec>500</total_iops_sec></iotune>
+        <serial>abc</serial><target dev='vda'/>
+      </disk>
+      <disk type='file' device='disk'>
+        <driver name='qemu' type='qcow2' discard='unmap'/>
+        <source file='%s'/><target dev='sda' bus='scsi'/>
+      </disk>
+    </devices>
+    """
+        .formatted(bed.disk("web"), bed.disk("web-logs"));
+  }
+
+  private static String disksOutside(LibvirtBed bed) throws IOException {
+    return """
+    <devices>
+      %s
+      <disk type='file' device='disk'><source file='%s'/><target dev='vdb'/></disk>
+      <disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>
+      <disk type='file' device='cdrom'><target dev='hdb'/></disk>
+    </devices>
+    """
+        .formatted(bed.diskXml("web", "vda"), bed.image("data.img"), bed.image("tools.iso"));
+  }
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource("rows")
+  void snapshotDeleteRevertAndClone(Row row) throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("web", row.elements.of(bed));
+      String settings = bed.settings("web");
+
+      snapshot(bed, row, "web@off");
+      assertThat(bed.settings("web")).as("after a snapshot, off").isEqualTo(settings);
+
+      bed.start("web");
+      String live = bed.liveDiskSettings("web");
+      snapshot(bed, row, "web@one");
+      snapshot(bed, row, "web@two");
+      bed.cli.ok("vm", "delete", "web@one", "--yes");
+      assertThat(bed.settings("web")).as("after live snapshots").isEqualTo(settings);
+      assertThat(bed.liveDiskSettings("web")).isEqualTo(live);
+
+      cloneBeside(bed, row);
+
+      bed.cli.ok("vm", "revert", "web@two", "--restart", "--yes");
+      assertThat(bed.settings("web")).as("after a revert, running").isEqualTo(settings);
+      bed.virsh("destroy", "web");
+
+      bed.cli.ok("vm", "revert", "web@off", "--yes");
+      assertThat(bed.settings("web")).as("after a revert, off").isEqualTo(settings);
+      bed.start("web");
+      assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web").toString());
+    }
+  }
+
+  @Test
+  void pendingEditsSurviveSnapshotsAndARevert() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("web", tunedDisks(bed));
+      bed.start("web");
+      String live = bed.liveDiskSettings("web");
+      bed.store(
+          bed.stored("web")
+              .replace("4194304", "8388608")
+              .replaceAll("<seclabel [^>]*>", "")
+              .replace("dev='sda'", "dev='sdb'"));
+      String edited = bed.settings("web");
+
+      bed.cli.ok("vm", "snapshot", "web@one");
+      assertThat(bed.settings("web")).isEqualTo(edited);
+      assertThat(bed.liveDiskSettings("web")).isEqualTo(live);
+      assertThat(bed.stored("web")).contains(bed.file("web-logs").toString());
+
+      bed.cli.ok("vm", "revert", "web@one", "--restart", "--yes");
+      assertThat(bed.settings("web")).isEqualTo(edited);
+      assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web-logs").toString());
+    }
+  }
+
+  private static void snapshot(LibvirtBed bed, Row row, String snapshot) {
+    assertNames(bed.cli.ok("vm", "snapshot", snapshot), row.snapshotNames);
+  }
+
+  /// The clone starts while its original runs.
+  private static void cloneBeside(LibvirtBed bed, Row row) throws IOException {
+    assertNames(bed.cli.ok("vm", "clone", "web@two", "test"), row.cloneNames);
+    String clone = bed.stored("test");
+    String original = bed.stored("web");
+    assertThat(clone).contains(bed.file("test").toString());
+    for (String text : row.cloneLacks) {
+      assertThat(original).contains(text);
+      assertThat(clone).doesNotContain(text);
+    }
+    bed.start("test");
+    bed.virsh("destroy", "test");
+    bed.cli.ok("vm", "delete", "test", "--undefine", "--yes");
+  }
+
+  private static void assertNames(Cli.Result result, List<String> names) {
+    names.forEach(name -> assertThat(result.out() + result.err()).contains(name));
+  }
+}
