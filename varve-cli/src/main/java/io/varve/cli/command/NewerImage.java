@@ -5,6 +5,7 @@ import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
+import io.varve.image.storage.Directories;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
@@ -45,6 +46,7 @@ final class NewerImage {
     try (DirectoryStream<Path> beside = Files.newDirectoryStream(folder, "*" + ending)) {
       for (Path other : beside) {
         if (!other.equals(file)
+            && !Directories.isHiddenDeleted(other)
             && Files.isRegularFile(other)
             && looked++ < MOST
             && standsOn(other, format, file)) {

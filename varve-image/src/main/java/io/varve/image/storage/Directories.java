@@ -25,6 +25,13 @@ public final class Directories {
 
   private Directories() {}
 
+  /// Returns true for a file that was deleted but is still open. NFS clients and FUSE rename such a
+  /// file to `.nfsXXXX` or `.fuse_hiddenXXXX` until it is closed. Directory scans must ignore it.
+  public static boolean isHiddenDeleted(Path file) {
+    String name = String.valueOf(file.getFileName());
+    return name.startsWith(".") && name.matches("\\.(nfs|fuse_hidden)\\p{XDigit}+");
+  }
+
   /// Makes the entries of `folder` durable (fsync).
   ///
   /// @throws java.nio.file.NoSuchFileException if there is none

@@ -6,6 +6,7 @@ import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileKey;
 import io.varve.image.words.ShellWord;
 import java.io.DataInputStream;
@@ -98,7 +99,7 @@ final class AdoptNeighbours {
 
   /// Null where it is no overlay, or cannot be told.
   private static @Nullable BackingReference backingOf(Path file) {
-    if (!Files.isRegularFile(file) || !isQcow2(file)) {
+    if (Directories.isHiddenDeleted(file) || !Files.isRegularFile(file) || !isQcow2(file)) {
       return null;
     }
     try (Qcow2Layer layer = LayerFiles.openToLook(file)) {

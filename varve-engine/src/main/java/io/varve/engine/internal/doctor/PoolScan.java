@@ -26,7 +26,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /// Reads the headers of all files of a pool. Changes nothing.
 final class PoolScan {
@@ -77,9 +76,7 @@ final class PoolScan {
     if (!Files.isDirectory(site.folder())) {
       return Files.exists(site.folder()) ? List.of(site.folder()) : List.of();
     }
-    try (Stream<Path> all = Files.list(site.folder())) {
-      return all.sorted().toList();
-    }
+    return LayerFiles.list(site.folder());
   }
 
   private void readLayer(Path file) {

@@ -402,12 +402,13 @@ public final class LayerFiles {
     return folder;
   }
 
-  /// What lies in a folder, in the order of names.
+  /// Lists a directory by name, without the hidden deleted files of NFS and FUSE.
   public static List<Path> list(Path folder) throws IOException {
     List<Path> files = new ArrayList<>();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(folder)) {
       all.forEach(files::add);
     }
+    files.removeIf(Directories::isHiddenDeleted);
     files.sort(null);
     return files;
   }

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.state;
 
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.Consistency;
@@ -9,14 +10,13 @@ import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryStream;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -145,7 +145,15 @@ public record StateFolder(Path root, Path like) {
         for (Path file : files(folder)) {
           Files.deleteIfExists(file);
         }
-        Files.deleteIfExists(folder);
+        try {
+          Files.deleteIfExists(folder);
+        } catch (DirectoryNotEmptyException e) {
+          // A deleted file that is still open keeps the directory on NFS and FUSE. Without its
+          // record, the directory is no state.
+          if (!files(folder).isEmpty()) {
+            throw e;
+          }
+        }
       }
     }
   }
@@ -212,10 +220,6 @@ public record StateFolder(Path root, Path like) {
   }
 
   static List<Path> files(Path folder) throws IOException {
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
-      List<Path> all = new ArrayList<>();
-      files.forEach(all::add);
-      return all;
-    }
+    return LayerFiles.list(folder);
   }
 }
