@@ -6,58 +6,69 @@ import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.nbd.ChainExport;
+import io.varve.nbd.Export;
 import io.varve.nbd.Exports;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
 import io.varve.nbd.part.PartOfDisk;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
-/// A snapshot over NBD for one command, on a socket of its own. It can be read, and nothing else.
-/// No server need run for it.
+/// Exports a snapshot over NBD for the duration of one command, without `varve serve`. Clients may
+/// write; their writes go to a [ScratchOverlay] and never reach the snapshot. Not thread-safe.
 public final class SnapshotWindow implements Closeable {
   private final HeldDisk snapshot;
-  private final NbdServer server;
-  private final Path folder;
+  private final Export readOnly;
+  private @Nullable ScratchOverlay overlay;
+  private @Nullable NbdServer server;
 
-  private SnapshotWindow(HeldDisk snapshot, NbdServer server, Path folder) {
+  private SnapshotWindow(HeldDisk snapshot) {
     this.snapshot = snapshot;
-    this.server = server;
-    this.folder = folder;
+    readOnly = ChainExport.shared(snapshot.chain(), true);
   }
 
-  /// Exports the snapshot from the byte `start` on.
-  public static SnapshotWindow open(Varve varve, DiskAddress snapshot, long start)
-      throws IOException {
-    HeldDisk held = DiskHost.of(varve).open(snapshot);
-    try {
-      Path folder = Files.createTempDirectory("varve");
-      return new SnapshotWindow(
-          held,
-          NbdServer.start(
-              ServerOptions.unix(folder.resolve("nbd")),
-              Exports.one(
-                  "", new PartOfDisk(ChainExport.shared(held.chain(), true), start, false))),
-          folder);
-    } catch (IOException | RuntimeException e) {
-      held.close();
-      throw e;
+  public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
+    return new SnapshotWindow(DiskHost.of(varve).open(snapshot));
+  }
+
+  public long size() {
+    return snapshot.chain().size();
+  }
+
+  /// Reads the snapshot itself, without the writes of clients.
+  public void read(long offset, ByteBuffer into) throws IOException {
+    readOnly.read(offset, into);
+  }
+
+  /// Exports the snapshot from byte `start` on, with an empty overlay. Ends any earlier export.
+  public void export(long start, Path socket) throws IOException {
+    endExport();
+    overlay = new ScratchOverlay(new PartOfDisk(readOnly, start, false));
+    server = NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay));
+  }
+
+  /// Throws the first failure of a client's write, which the client may have ignored.
+  public void requireNoError() throws IOException {
+    if (overlay != null) {
+      overlay.requireNoError();
     }
   }
 
-  /// The address for NBD clients.
-  public String uri() {
-    return "nbd+unix:///?socket=" + folder.resolve("nbd");
+  private void endExport() throws IOException {
+    try (ScratchOverlay _ = overlay;
+        NbdServer _ = server) {
+      overlay = null;
+      server = null;
+    }
   }
 
   @Override
   public void close() throws IOException {
     try (snapshot) {
-      server.close();
+      endExport();
     }
-    Files.deleteIfExists(folder.resolve("nbd"));
-    Files.delete(folder);
   }
 }

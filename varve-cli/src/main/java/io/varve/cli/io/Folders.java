@@ -9,11 +9,11 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import org.jspecify.annotations.Nullable;
 
-/// Work on whole folders.
+/// Operations on directory trees.
 public final class Folders {
   private Folders() {}
 
-  /// Deletes a folder and all in it; follows no links.
+  /// Deletes a directory recursively. Does not follow links.
   public static void delete(Path folder) throws IOException {
     Files.walkFileTree(
         folder,

@@ -10,19 +10,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/// A program of the machine that is called for a second opinion: QEMU's and ext4's own tools. For
-/// one thread.
+/// An external program, such as qemu-img or debugfs.
 public final class Tool {
-  /// How a call ended.
+  /// The result of a run.
   ///
   /// @param exit its exit code
-  /// @param text what it wrote to both streams
+  /// @param text its standard output and standard error
   public record Result(int exit, String text) {
     public boolean ok() {
       return exit == 0;
     }
 
-    /// The first line that says something, for a verdict.
+    /// The first line that is not blank.
     public String firstLine() {
       return text.lines().filter(line -> !line.isBlank()).findFirst().orElse("").strip();
     }
@@ -38,7 +37,7 @@ public final class Tool {
     this.program = program;
   }
 
-  /// The program of that name: on the PATH, or where root's tools lie.
+  /// Looks for a program on the search path, then in the sbin directories.
   public static Optional<Tool> find(String name, String searchPath) {
     List<String> folders = new ArrayList<>(List.of(searchPath.split(":")));
     folders.addAll(FOLDERS);
@@ -59,7 +58,7 @@ public final class Tool {
     return program;
   }
 
-  /// Prepares a call in the language of C, with nothing on its input and both outputs as one.
+  /// Prepares a run in the C locale, with empty input and merged output streams.
   public ProcessBuilder command(Object... arguments) {
     List<String> command = new ArrayList<>();
     command.add(program.toString());
@@ -72,7 +71,7 @@ public final class Tool {
     return builder;
   }
 
-  /// Runs a [#command] to its end.
+  /// Runs a [#command] to completion.
   public Result run(Object... arguments) throws IOException {
     Process process = command(arguments).start();
     try {
@@ -85,12 +84,12 @@ public final class Tool {
     }
   }
 
-  /// As [#run], for calls that must succeed.
+  /// Like [#run], but throws if the exit status is not 0.
   public String must(Object... arguments) throws IOException {
     Result result = run(arguments);
     if (!result.ok()) {
       throw new IOException(
-          "%s ended with %d: %s".formatted(program, result.exit(), result.text().strip()));
+          "%s exited with status %d: %s".formatted(program, result.exit(), result.text().strip()));
     }
     return result.text();
   }

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Folders and other programs.
+/// Directory trees and external programs.
 package io.varve.cli.io;

@@ -60,6 +60,22 @@ final class NtfsImage {
     return volume.array();
   }
 
+  /// Returns a copy whose `$LogFile` starts with the restart page of a mounted volume.
+  static byte[] withOpenLog(byte[] ntfs) {
+    ByteBuffer volume = ByteBuffer.wrap(ntfs.clone()).order(ByteOrder.LITTLE_ENDIAN);
+    int cluster = volume.getShort(11) * volume.get(13);
+    int data = volume.getInt(48) * cluster + 2 * RECORD;
+    data += volume.getShort(data + 20);
+    while (volume.getInt(data) != 0x80) {
+      data += volume.getInt(data + 4);
+    }
+    // The first run has a header, a length and a start; here the start takes two bytes.
+    int run = data + volume.getShort(data + 32);
+    int log = volume.getShort(run + 1 + (volume.get(run) & 0xf)) * cluster;
+    volume.put(log, new byte[4096]).put(log, "RSTR".getBytes(StandardCharsets.US_ASCII));
+    return volume.putShort(log + 24, (short) 48).putShort(log + 28, (short) 1).array();
+  }
+
   /// Sets the flag in the attribute 0x70 of `$Volume`, in the file table or its mirror.
   private static void markDirty(ByteBuffer volume, int table) {
     int at = table + 3 * RECORD;

@@ -89,7 +89,7 @@ class SnapshotFilesIT {
     snapshot(image());
     copy("/etc/link", out);
     assertThat(Files.readSymbolicLink(out)).isEqualTo(outside);
-    assertThat(refusal("/etc/old name", out)).contains("is there already");
+    assertThat(refusal("/etc/old name", out)).contains("already exists");
     assertThat(outside).doesNotExist();
     assertThat(list("/etc")).contains("link@\t");
   }
@@ -111,8 +111,20 @@ class SnapshotFilesIT {
     ToolRun.of(List.of("mkfifo", files.resolve("pipe").toString())).ok();
     snapshot(image());
     assertThat(refusal("/etc/pipe", out)).contains("is a fifo");
-    assertThat(refusal("/etc/old name", out.resolve("below"))).contains("no folder");
+    assertThat(refusal("/etc/old name", out.resolve("below"))).contains("no such directory");
     assertThat(copy("/", out)).contains("left out", "/etc/pipe");
+  }
+
+  @Test
+  void everyUnreadableFileIsNamedAndTheOthersAreCopied() throws IOException {
+    Files.writeString(files.resolve("first"), "1");
+    Files.writeString(files.resolve("second"), "2");
+    Path image = image();
+    String damage = "sif /etc/first block[0] 99999999\nsif /etc/second block[0] 99999999\n";
+    ToolRun.of(List.of("debugfs", "-w", image.toString()), folder, damage).ok();
+    snapshot(image);
+    assertThat(refusal("/etc", out)).contains("incomplete", "/etc/first", "/etc/second");
+    assertThat(out.resolve("old name")).hasContent("as it was");
   }
 
   @Test

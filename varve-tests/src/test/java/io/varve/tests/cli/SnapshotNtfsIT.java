@@ -101,8 +101,17 @@ class SnapshotNtfsIT {
 
   @Test
   void anUnreadableFileFailsTheCopyButNotItsNeighbours() {
-    assertThat(copy("/packed").err()).contains("not whole", "/packed/compact");
+    assertThat(copy("/packed").err()).contains("incomplete", "/packed/compact");
     assertThat(folder.resolve("out/plain")).exists();
+  }
+
+  @Test
+  void anUnreplayedLogIsReported() throws IOException {
+    snapshot("running", NtfsImage.withOpenLog(ntfs));
+    assertThat(varve.ok("snapshot", "files", "running@then").err())
+        .contains("NTFS journal ($LogFile) was not replayed");
+    assertThat(varve.ok("snapshot", "files", "win@then", "--json").json().path("journal"))
+        .hasToString("\"clean\"");
   }
 
   @Test

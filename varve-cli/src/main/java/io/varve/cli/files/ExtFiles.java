@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.cli.files;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,12 +13,12 @@ record ExtFiles(Debugfs debugfs) implements GuestFiles {
   }
 
   @Override
-  public List<GuestFile> list(String folder) throws IOException {
-    return new ExtFolders(debugfs).list(List.of(find(folder))).getFirst();
+  public List<GuestFile> list(String directory) throws IOException {
+    return new ExtFolders(debugfs).list(List.of(find(directory))).getFirst();
   }
 
   @Override
-  public List<String> copy(String path, Path target) throws IOException {
-    return new ExtCopy(debugfs).copy(path, target);
+  public Copy copy(String path, Path staging) throws IOException {
+    return new ExtCopy(debugfs).copy(path, staging);
   }
 }

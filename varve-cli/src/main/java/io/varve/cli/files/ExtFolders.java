@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.cli.files;
 
 import io.varve.cli.UsageException;
 import java.io.IOException;
@@ -8,23 +8,23 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// Reads the folders of an ext file system.
+/// Reads the directories of an ext file system.
 record ExtFolders(Debugfs debugfs) {
-  /// `/inode/mode/user/group/name/size/`. A name may have several lines.
+  /// `/inode/mode/user/group/name/size/`. A name may contain newlines.
   private static final Pattern ENTRY =
       Pattern.compile("/(\\d{1,10})/([0-7]{6})/-?\\d+/-?\\d+/([^/]*)/(\\d{0,18})/\n");
 
-  /// debugfs repeats each command of a script before its answer.
+  /// debugfs echoes each command of a script before its output.
   private static final Pattern ECHO = Pattern.compile("(?:\\A|(?<=/\n)\n)debugfs: ls -p <\\d+>\n");
 
-  /// Follows the links on the way within the guest, but not a link at the end.
+  /// Resolves links within the path inside the guest, but not a link at the end.
   ///
   /// @throws UsageException if there is no such file
   GuestFile find(String path) throws IOException {
     int last = path.lastIndexOf('/') + 1;
     String name = last == path.length() ? "." : path.substring(last);
     String above = path.substring(0, last).replaceAll("/+", "/") + ".";
-    String answer = debugfs.tell("ls -p " + Debugfs.quoted(above));
+    String answer = debugfs.run("ls -p " + Debugfs.quoted(above));
     String words = GuestFile.readable(answer);
     if (words.startsWith(above + ": ")) {
       String why = words.substring(above.length() + 1).strip();
@@ -36,11 +36,11 @@ record ExtFolders(Debugfs debugfs) {
         .orElseThrow(() -> GuestFiles.missing(path, ""));
   }
 
-  /// The entries of each folder, by one run of debugfs.
+  /// Lists several directories with one run of debugfs.
   List<List<GuestFile>> list(List<GuestFile> folders) throws IOException {
     String[] answers =
         ECHO.split(
-            debugfs.tell(folders.stream().map(each -> "ls -p " + Debugfs.handle(each)).toList()),
+            debugfs.run(folders.stream().map(each -> "ls -p " + Debugfs.handle(each)).toList()),
             -1);
     List<List<GuestFile>> all = new ArrayList<>();
     for (int i = 1; i < answers.length; i++) {
@@ -57,7 +57,7 @@ record ExtFolders(Debugfs debugfs) {
     Matcher entry = ENTRY.matcher(answer);
     while (entry.lookingAt()) {
       long inode = Long.parseLong(entry.group(1));
-      // 0 marks a free place.
+      // Inode 0 marks an unused entry.
       if (inode != 0) {
         GuestFile.Kind kind = GuestFile.Kind.of(Integer.parseInt(entry.group(2), 8));
         entries.add(

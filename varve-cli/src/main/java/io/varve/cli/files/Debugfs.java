@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.cli.files;
 
 import io.varve.cli.io.Tool;
 import java.io.IOException;
@@ -14,29 +14,29 @@ record Debugfs(Tool program, Path volume) {
     return "<" + file.inode() + ">";
   }
 
-  /// One word of a command of debugfs.
+  /// Quotes one argument of a debugfs command.
   static String quoted(String word) {
     return '"' + word.replace("\"", "\"\"") + '"';
   }
 
-  /// Gives debugfs a command. Its errors are part of the answer: it ends with 0 all the same.
-  String tell(String command) throws IOException {
-    return run("-R", command);
+  /// Runs one command. Error messages are part of the output; debugfs still exits with 0.
+  String run(String command) throws IOException {
+    return execute("-R", command);
   }
 
-  /// Gives debugfs several commands, as a script.
-  String tell(List<String> commands) throws IOException {
+  /// Runs several commands as a script.
+  String run(List<String> commands) throws IOException {
     Path script = Files.createTempFile("varve-files", null);
     try {
-      return run("-f", Files.write(script, commands).toString());
+      return execute("-f", Files.write(script, commands).toString());
     } finally {
       Files.delete(script);
     }
   }
 
-  private String run(String option, String value) throws IOException {
+  private String execute(String option, String value) throws IOException {
     String text = program.bytewise().must(option, value, volume);
-    // The first line is the name of the program.
+    // The first line is the version banner.
     return text.substring(text.indexOf('\n') + 1);
   }
 }

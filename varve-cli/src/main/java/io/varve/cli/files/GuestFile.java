@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.cli.files;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/// An entry of a folder in a guest's file system.
+/// A directory entry in a guest's file system.
 ///
-/// @param rawName has a character for each byte
-record GuestFile(long inode, String rawName, Kind kind, long size) {
-  enum Kind {
+/// @param rawName the name with one character for each byte
+public record GuestFile(long inode, String rawName, Kind kind, long size) {
+  public enum Kind {
     FILE(""),
     FOLDER("/"),
     LINK("@"),
@@ -16,8 +16,7 @@ record GuestFile(long inode, String rawName, Kind kind, long size) {
     SOCKET("="),
     DEVICE("#");
 
-    /// Follows the name in a listing.
-    final String mark;
+    private final String mark;
 
     Kind(String mark) {
       this.mark = mark;
@@ -34,16 +33,21 @@ record GuestFile(long inode, String rawName, Kind kind, long size) {
       };
     }
 
-    String word() {
+    /// The suffix of a name in a listing, as in `ls -F`.
+    public String mark() {
+      return mark;
+    }
+
+    public String word() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
 
-  String name() {
+  public String name() {
     return readable(rawName);
   }
 
-  boolean isFolder() {
+  public boolean isFolder() {
     return kind == Kind.FOLDER;
   }
 
@@ -55,7 +59,7 @@ record GuestFile(long inode, String rawName, Kind kind, long size) {
     return rawName.equals(".") || rawName.equals("..");
   }
 
-  /// Decodes text that has a character for each byte. The names of a guest may have any encoding.
+  /// Decodes text with one character for each byte as UTF-8. Guest names may have any encoding.
   static String readable(String bytes) {
     return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
