@@ -3,18 +3,12 @@ package io.varve.cli.command;
 
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.ByteSize;
-import io.varve.engine.Copies;
-import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
-import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
-import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashSet;
@@ -53,7 +47,6 @@ import picocli.CommandLine.Parameters;
     })
 final class UpkeepAction extends Action {
   private static final int BETWEEN_SECONDS = 60;
-  private static final Duration FRESH = Duration.ofHours(25);
 
   @Parameters(arity = "0..1", paramLabel = "POOL", description = "this one alone")
   @Nullable String pool;
@@ -89,7 +82,7 @@ final class UpkeepAction extends Action {
   private List<JobView> jobs(Session session) throws Exception {
     Callable<List<JobView>> work =
         () -> {
-          copies(session);
+          CopyUpkeep.run(session, pool, event -> hear(session, event));
           return session.varve().jobs().runAll(pool);
         };
     FutureTask<List<JobView>> running = new FutureTask<>(work);
@@ -103,55 +96,6 @@ final class UpkeepAction extends Action {
         throw e.getCause() instanceof VarveException known ? known : e;
       }
     }
-  }
-
-  private void copies(Session session) throws IOException {
-    for (Copies.Followed each : session.varve().copies().followed()) {
-      List<String> disks =
-          each.disks().stream()
-              .filter(disk -> pool == null || disk.startsWith(pool + "/"))
-              .toList();
-      if (disks.isEmpty()) {
-        continue;
-      }
-      CopyPlace place = CopyPlace.parse(each.to());
-      new CopyRun(session.varve(), session.terminal(), true)
-          .run(
-              disks,
-              place,
-              disk -> !hasFresh(session, disk),
-              new CopyRun.Listener() {
-                @Override
-                public void sent(String disk, CopyOutcome outcome) {
-                  Kind kind = outcome.sent().isEmpty() ? Kind.UNCHANGED : Kind.COPIED;
-                  String text = CopyGroup.words(session, outcome, place);
-                  hear(
-                      session,
-                      new UpkeepEvent(kind, disk, outcome.sent(), text, "", 0, outcome.jobs()));
-                }
-
-                @Override
-                public void failed(String disk, VarveException why) {
-                  String text = "not copied to %s: %s".formatted(place, why.reason());
-                  hear(
-                      session,
-                      new UpkeepEvent(
-                          Kind.FAILED, disk, List.of(), text, why.cure(), 0, List.of()));
-                }
-              });
-    }
-  }
-
-  /// A disk with a schedule has snapshots to send, and needs none for the copy.
-  private static boolean hasFresh(Session session, String disk) {
-    DiskAddress address = DiskAddress.parseDisk(disk);
-    String parent = session.varve().disks().show(address).parent();
-    if (parent == null || parent.contains("@")) {
-      return false;
-    }
-    SnapshotView newest = session.varve().snapshots().show(address.at(parent));
-    return Remarks.of(session, newest).scheduled()
-        && newest.created().isAfter(session.terminal().clock().instant().minus(FRESH));
   }
 
   private synchronized void hear(Session session, UpkeepEvent event) {

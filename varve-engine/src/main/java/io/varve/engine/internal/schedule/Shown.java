@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A snapshot that a disk has, as far as upkeep asks: from the books, without a look at a file,
@@ -63,8 +64,10 @@ record Shown(UUID id, String name, Instant taken, boolean needed) {
         || isSent(notes, row.id());
   }
 
-  /// True if the next copy elsewhere goes on from it.
+  /// True if it is the base of the next replication, on the sender or on the receiver.
   private static boolean isSent(Notes notes, UUID snapshot) {
-    return notes.all("copy").stream().anyMatch(to -> to.text("base").equals(snapshot.toString()));
+    return Stream.of("copy", "replica")
+        .flatMap(kind -> notes.all(kind).stream())
+        .anyMatch(note -> note.text("base").equals(snapshot.toString()));
   }
 }
