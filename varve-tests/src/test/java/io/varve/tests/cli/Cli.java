@@ -42,7 +42,7 @@ public final class Cli {
   }
 
   /// @param clock that the program goes by
-  Cli(Path home, Map<String, String> variables, InstantSource clock) {
+  public Cli(Path home, Map<String, String> variables, InstantSource clock) {
     this.home = home;
     this.variables = variables;
     this.clock = clock;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.promise;
 
-import io.varve.cli.Terminal;
 import io.varve.img.Console;
 import io.varve.img.QemuImg;
 import io.varve.tests.cli.Cli;
@@ -14,13 +13,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.stream.Stream;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
 /// Runs every command that answers in JSON, on two small pools, and notes the fields of the
 /// answers, the exit codes, and the codes of errors.
@@ -28,22 +21,15 @@ import tools.jackson.databind.json.JsonMapper;
 /// A new command gets a line here. Where one can answer in two ways, both are run. A line that is
 /// there stays as it is: the listing of the last release has it, with its exit code.
 final class CommandTour {
-  /// Commands that are followed by a word of their own.
-  private static final Set<String> GROUPS =
-      Set.of("pool", "disk", "snapshot", "clone", "vm", "job", "schedule", "copy");
-
-  /// Options that make the answer another one.
-  private static final Set<String> KINDS = Set.of("--deleted", "--dry-run", "--instant", "--probe");
-
   private final Path folder;
   private final Cli varve;
-  private final JsonFacts json = new JsonFacts();
-  private final Set<String> codes = new TreeSet<>();
+  private final Recorder recorder;
 
   /// @param folder an empty one, for pools, images and the catalog
   CommandTour(Path folder) {
     this.folder = folder;
     this.varve = new Cli(folder.resolve("home"));
+    this.recorder = new Recorder(varve, folder);
   }
 
   Stream<String> facts() throws IOException {
@@ -57,7 +43,7 @@ final class CommandTour {
     images();
     disorder();
     refusals();
-    return Stream.concat(json.lines().stream(), codes.stream());
+    return recorder.facts();
   }
 
   private void pools() throws IOException {
@@ -271,26 +257,7 @@ final class CommandTour {
     run("no-such-command");
   }
 
-  /// Runs a command line; its words are separated by one blank each.
   private void run(String line) {
-    List<String> words = new ArrayList<>(List.of(line.split(" ")));
-    words.add("--json");
-    Cli.Result result = varve.run(new byte[0], Terminal.Tty.NONE, words.toArray(String[]::new));
-    String code = "";
-    if (!result.out().isEmpty()) {
-      json.add(kind(words), result.json());
-    } else {
-      JsonNode error = JsonMapper.shared().readTree(result.err());
-      json.add("varve, refused,", error);
-      code = ", code " + error.get("code").asString();
-    }
-    String shown = line.replace(folder.toString(), "FOLDER").replaceAll("[0-9a-f-]{36}", "JOB");
-    codes.add("varve %s: exit %d%s".formatted(shown, result.code(), code));
-  }
-
-  private static String kind(List<String> words) {
-    int own = GROUPS.contains(words.getFirst()) ? 2 : 1;
-    Stream<String> options = words.stream().filter(KINDS::contains);
-    return "varve " + String.join(" ", Stream.concat(words.stream().limit(own), options).toList());
+    recorder.run(line);
   }
 }

@@ -16,6 +16,13 @@ final class JsonFacts {
     add(command + " --json: ", "", answer);
   }
 
+  /// The fields of one value.
+  static Set<String> of(JsonNode value) {
+    JsonFacts facts = new JsonFacts();
+    facts.add("", "", value);
+    return facts.lines;
+  }
+
   private void add(String command, String place, JsonNode value) {
     if (value.isObject()) {
       value.forEachEntry((field, inner) -> add(command, place + "." + field, inner));

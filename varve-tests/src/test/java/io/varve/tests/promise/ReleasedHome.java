@@ -49,7 +49,7 @@ record ReleasedHome(Path folder, Instant made, List<String> story) {
 
   /// Tells the catalog where its pools are. A user would rescan them, and nothing of the catalog
   /// that the release wrote would be read.
-  private void move(String from) throws IOException {
+  void move(String from) throws IOException {
     try (Connection catalog = DriverManager.getConnection("jdbc:sqlite:" + catalog())) {
       for (Column column : texts(catalog)) {
         String change =

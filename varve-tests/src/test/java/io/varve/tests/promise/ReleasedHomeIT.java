@@ -16,7 +16,6 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
-import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -37,10 +36,7 @@ class ReleasedHomeIT {
   Path folder;
 
   static List<Path> homes() throws IOException {
-    Path released = Checkout.root().resolve("varve-tests/src/test/resources/released");
-    try (Stream<Path> files = Files.list(released)) {
-      return files.filter(file -> file.toString().endsWith(".tar.gz")).sorted().toList();
-    }
+    return Released.files("home-*.tar.gz");
   }
 
   @ParameterizedTest

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.promise;
+
+import io.varve.tests.Checkout;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// The recordings of earlier releases in `src/test/resources/released`.
+final class Released {
+  /// Set by `-Dvarve.listing=write`: the tests record the current program as a release.
+  static final boolean RECORDING = "write".equals(System.getProperty("varve.listing"));
+
+  private Released() {}
+
+  static Path file(String name) {
+    return Checkout.root().resolve("varve-tests/src/test/resources/released").resolve(name);
+  }
+
+  /// The matching files, sorted by name.
+  static List<Path> files(String glob) throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(file(""), glob)) {
+      files.forEach(found::add);
+    }
+    return found.stream().sorted().toList();
+  }
+
+  /// Fails if `facts` lack an entry of the listing or add a requirement to it. Other additions are
+  /// allowed.
+  static void verify(String listing, Stream<String> facts) {
+    Listing today = Listing.of(facts);
+    Path file = file(listing);
+    if (Files.exists(file)) {
+      Listing released = Listing.read(file);
+      requireNone(
+          released.goneFrom(today),
+          "The last release had this, and it is gone:",
+          "Keep the old member, option or field beside the new one, and deprecate it.");
+      requireNone(
+          released.askedAnewBy(today),
+          "This is now required, and users of the last release do not supply it:",
+          "Make it optional, or give the new interface method a default body.");
+    } else if (!RECORDING) {
+      throw new AssertionError(file + " is missing: -Dvarve.listing=write writes it");
+    }
+    if (RECORDING) {
+      today.write(file);
+    }
+  }
+
+  static void requireNone(List<String> lines, String fault, String fix) {
+    if (!lines.isEmpty()) {
+      throw new AssertionError(
+          "%s%n  %s%n%s%nSee CONTRIBUTING.md, \"Two promises\"."
+              .formatted(fault, String.join(System.lineSeparator() + "  ", lines), fix));
+    }
+  }
+}
