@@ -251,6 +251,7 @@ public final class ClusterMerge implements LayerMerge {
         }
       }
     }
+    target.bitmaps().inherit(layers.topFirst());
   }
 
   /// Returns how many bytes are shared, or [#CHANGED]. A guest may write to the uppermost layer, so

@@ -36,17 +36,14 @@ public final class KeeperChoice {
     return choice;
   }
 
-  /// One that is not the uppermost takes that one's place, and so must be of its size and have
-  /// nothing of its own that shows or goes on counting.
+  /// A lower layer can replace the top one if it has the same size and no internal snapshots.
   private boolean canTakeThePlaceOfTheTop(int index) throws IOException {
     Qcow2Layer layer = topFirst.get(index);
     Qcow2Layer top = topFirst.getFirst();
     return index == 0
         || (layer.size() == top.size()
             && layer.info().version() >= 3
-            && layer.info().snapshots() == 0
-            && layer.bitmaps().list().isEmpty()
-            && top.bitmaps().list().isEmpty());
+            && layer.info().snapshots() == 0);
   }
 
   private void walk(long beneath) throws IOException {

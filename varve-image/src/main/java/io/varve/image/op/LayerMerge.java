@@ -25,7 +25,8 @@ public sealed interface LayerMerge permits ClusterMerge, UnitMerge {
   /// @param cursor as [Listener#moved] told it, 0 for the whole
   MergeCost cost(long cursor) throws IOException;
 
-  /// Moves the data. Durable after the keeper's next flush.
+  /// Moves the data, then the dirty bitmaps ([io.varve.image.qcow2.DirtyBitmaps#inherit]). Durable
+  /// after the keeper's next flush.
   ///
   /// @param cursor where to begin, once all before it is durable in the keeper; 0 for the beginning
   void run(long cursor, Listener listener) throws IOException;

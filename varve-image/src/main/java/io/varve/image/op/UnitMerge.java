@@ -29,6 +29,10 @@ public final class UnitMerge implements LayerMerge {
   private final long beneath;
   private final long unit;
   private final long size;
+
+  /// The layers whose dirty bitmaps the keeper inherits; empty if it keeps its own.
+  private final List<Qcow2Layer> withBitmaps;
+
   private long zeroed;
 
   private record Piece(long at, long length, boolean zero) {
@@ -37,7 +41,8 @@ public final class UnitMerge implements LayerMerge {
     }
   }
 
-  private UnitMerge(Chain chain, Qcow2Layer target, List<Layer> topFirst, long beneath) {
+  private UnitMerge(Chain chain, Qcow2Layer target, List<Layer> topFirst, long beneath, List<Qcow2Layer> withBitmaps) {
+    this.withBitmaps = withBitmaps;
     this.layers = new MergedLayers<>(topFirst);
     this.target = target;
     this.below = LayersBelow.from(chain, 1);
@@ -50,12 +55,12 @@ public final class UnitMerge implements LayerMerge {
   /// @param topFirst the layers to merge, the first ones of the chain
   /// @param beneath size of the disk beneath all of them, 0 if there is none
   public static UnitMerge of(Chain chain, List<Qcow2Layer> topFirst, long beneath) {
-    return new UnitMerge(chain, topFirst.getFirst(), List.copyOf(topFirst), beneath);
+    return new UnitMerge(chain, topFirst.getFirst(), List.copyOf(topFirst), beneath, List.copyOf(topFirst));
   }
 
   /// As [#of], with layers of any format beneath the keeper.
   static UnitMerge into(Qcow2Layer keeper, Chain chain, List<Layer> topFirst, long beneath) {
-    return new UnitMerge(chain, keeper, List.copyOf(topFirst), beneath);
+    return new UnitMerge(chain, keeper, List.copyOf(topFirst), beneath, List.of());
   }
 
   /// Bytes that the keeper states to be zero since this was made.
@@ -119,6 +124,9 @@ public final class UnitMerge implements LayerMerge {
         new Qcow2Intake(target).fill(at, buffer.flip(), below);
       }
       listener.moved(weight(piece), 0, piece.end());
+    }
+    if (!withBitmaps.isEmpty()) {
+      target.bitmaps().inherit(withBitmaps);
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2;
 
+import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.BitmapException;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.qcow2.bitmap.BitmapState;
@@ -188,6 +189,42 @@ public final class DirtyBitmaps {
       ranges = from.ranges(source, part.getLast().end());
     }
     change(store::storeChanges);
+  }
+
+  /// Updates this layer's bitmaps so that it can replace adjacent layers of a chain: as the result
+  /// of their merge, or as a new overlay of one layer. A QEMU may be reading the chain meanwhile.
+  ///
+  /// The layer gets each bitmap of the top layer, with the changes that all layers recorded under
+  /// that name. If the record is incomplete, the bitmap is inconsistent or marks the whole disk as
+  /// changed; a new overlay does not get an inconsistent one. A bitmap that the top layer lacks is
+  /// removed if that is the active layer of a Varve disk, and otherwise becomes inconsistent.
+  ///
+  /// @param topFirst may include this layer; nothing may write to the others during the call
+  public void inherit(List<Qcow2Layer> topFirst) throws IOException {
+    Qcow2Layer top = topFirst.getFirst();
+    if (store.isEmpty() && top.bitmaps().store.isEmpty()) {
+      return;
+    }
+    // No VM runs on an active layer that is being merged into a lower one.
+    boolean unused =
+        top != layer
+            && top.identity().filter(own -> own.role() == VarveIdentity.Role.ACTIVE).isPresent();
+    List<BitmapStore> stores = topFirst.stream().map(each -> each.bitmaps().store).toList();
+    change(() -> store.inherit(stores, !unused));
+  }
+
+  /// Stops recording until the layer is closed, so that the bitmaps stay exact and survive a crash.
+  /// Use this only for changes that no reader of the disk can see, such as a merge.
+  public void suspend() {
+    store.suspend();
+  }
+
+  /// Removes all bitmaps, so that the next backup is a full one. Call this before a change that
+  /// bitmaps cannot record, such as applying an internal snapshot.
+  public void removeAll() throws IOException {
+    if (!store.isEmpty()) {
+      change(store::removeAll);
+    }
   }
 
   private List<DirtyRange> ranges(String name, long from) throws IOException {

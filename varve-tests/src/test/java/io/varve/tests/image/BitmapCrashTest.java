@@ -79,6 +79,10 @@ class BitmapCrashTest {
         new Operation("enable", false, false, layer -> layer.bitmaps().enable("b")),
         new Operation("disable", false, false, layer -> layer.bitmaps().disable("a")),
         new Operation("merge", false, false, layer -> layer.bitmaps().merge("b", "a")),
+        new Operation("remove all", false, false, layer -> layer.bitmaps().removeAll()),
+        new Operation("inherit bits", false, false, layer -> inherit(layer, true, "a", "b")),
+        new Operation("inherit one more", false, false, l -> inherit(l, false, "a", "b", "new")),
+        new Operation("inherit one less", false, false, layer -> inherit(layer, false, "a")),
         new Operation("write", true, false, layer -> write(layer, 9 * CLUSTER + 10, 3000)),
         new Operation(
             "zero",
@@ -112,6 +116,22 @@ class BitmapCrashTest {
     return Stream.of(
         new Operation("grow", true, true, layer -> layer.resize(90L * CLUSTER, Below.NOTHING)),
         new Operation("shrink", true, true, layer -> layer.resize(5L * CLUSTER, Below.NOTHING)));
+  }
+
+  /// Merges the bitmaps of an overlay into the layer, whose directory stays in place.
+  private static void inherit(Qcow2Layer layer, boolean written, String... names)
+      throws IOException {
+    SparseBytes bytes = new SparseBytes();
+    Qcow2Create.create(SparseStorage.of(bytes), SHAPE.options(SIZE));
+    try (Qcow2Layer overlay = open(bytes)) {
+      for (String name : names) {
+        overlay.bitmaps().add(name, 512, !name.equals("b"));
+      }
+      if (written) {
+        write(overlay, 12 * CLUSTER, CLUSTER);
+      }
+      layer.bitmaps().inherit(List.of(overlay, layer));
+    }
   }
 
   private static void write(Qcow2Layer layer, long at, int length) throws IOException {

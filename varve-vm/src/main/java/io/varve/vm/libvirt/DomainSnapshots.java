@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.image.storage.LockMode;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.IOException;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -66,7 +72,7 @@ final class DomainSnapshots implements InsideSnapshots {
       long start = System.nanoTime();
       List<String> troubles = List.of();
       try {
-        records.with(name, VmState.RUNNING, snapshot -> snapshot.revert(then));
+        revert(disks, name, then);
       } catch (LibvirtException e) {
         records.forget();
         if (domain.state() != VmState.OFF) {
@@ -78,6 +84,40 @@ final class DomainSnapshots implements InsideSnapshots {
       Duration pause = Duration.ofNanos(System.nanoTime() - start);
       return new SwitchOutcome(0, troubles.isEmpty(), pause, troubles);
     });
+  }
+
+  /// QEMU cannot revert an image that has dirty bitmaps. They reach the files only when libvirt
+  /// stops the VM, so the first attempt fails; the second one follows their removal.
+  private void revert(List<VmDisk> disks, String name, int then)
+      throws LibvirtException, VmException {
+    try {
+      records.with(name, VmState.RUNNING, snapshot -> snapshot.revert(then));
+    } catch (LibvirtException e) {
+      if (domain.state() != VmState.OFF || !removeBitmaps(disks)) {
+        throw e;
+      }
+      records.with(name, VmState.RUNNING, snapshot -> snapshot.revert(then));
+    }
+  }
+
+  /// Returns true if any image had a bitmap.
+  private boolean removeBitmaps(List<VmDisk> disks) throws NoAnswerException {
+    boolean removed = false;
+    for (VmDisk disk : disks) {
+      try (Qcow2Layer image =
+          Qcow2Layer.open(
+              FileStorage.open(disk.file(), FileAccess.READ_WRITE, LockMode.WRITER),
+              Qcow2Options.readWrite())) {
+        removed |= !image.bitmaps().list().isEmpty();
+        image.bitmaps().removeAll();
+      } catch (IOException e) {
+        throw new NoAnswerException(
+            "'%s' was stopped, and its dirty bitmaps cannot be removed: %s"
+                .formatted(domain.name(), e.getMessage()),
+            e);
+      }
+    }
+    return removed;
   }
 
   /// libvirt has ended the VM, and QEMU did not take the memory.

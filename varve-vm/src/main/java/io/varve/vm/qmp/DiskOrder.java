@@ -53,7 +53,7 @@ abstract class DiskOrder {
   void undo(VmException why) {}
 
   /// One for each disk, as QEMU's `transaction` takes them.
-  abstract List<Map<String, ?>> actions();
+  abstract List<Map<String, ?>> actions() throws VmException;
 
   /// How long the answer is waited for.
   Duration longest() {

@@ -78,6 +78,8 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
 
   private SwitchOutcome loadAll(List<VmDisk> disks, String name) throws VmException {
     ImageOrder order = new ImageOrder(monitor, disks, name);
+    // QEMU cannot revert an image that has dirty bitmaps, and finds out after the first disk.
+    new NodeBitmaps(monitor).remove(order.nodes());
     ImageJob.LOAD.dismiss(monitor);
     Standstill still = new Standstill(monitor);
     boolean runs = still.mark();

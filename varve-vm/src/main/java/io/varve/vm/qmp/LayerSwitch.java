@@ -33,12 +33,14 @@ final class LayerSwitch extends DiskOrder {
   }
 
   @Override
-  List<Map<String, ?>> actions() {
+  List<Map<String, ?>> actions() throws VmException {
+    NodeBitmaps bitmaps = new NodeBitmaps(monitor());
     List<Map<String, ?>> actions = new ArrayList<>();
     for (int i = 0; i < layers.size(); i++) {
       Map<String, ?> which =
           Json.object("node", devices().get(i).top().name(), "overlay", opened.name(i));
       actions.add(Json.object("type", "blockdev-snapshot", "data", which));
+      actions.addAll(bitmaps.copy(devices().get(i).top().name(), opened.name(i)));
     }
     return actions;
   }

@@ -216,7 +216,7 @@ public final class ReclaimJob implements JobKind {
   private static void punch(JobRun job, Dead dead) throws IOException {
     FileStorage file = LayerFiles.unfrozen(job.site().file(dead.layer()), LockMode.NONE);
     long before = file.allocatedBytes();
-    try (Qcow2Layer layer = Qcow2Layer.open(file, LayerFiles.readWrite().withRequireWhole(true))) {
+    try (Qcow2Layer layer = LayerFiles.openToReorganize(file, LayerFiles.readWrite().withRequireWhole(true))) {
       LayerFiles.requireLayer(layer, dead.layer().id());
       for (int i = 0; i < dead.ranges().size(); i += 2) {
         long end = Math.min(dead.ranges().get(i + 1), layer.size());

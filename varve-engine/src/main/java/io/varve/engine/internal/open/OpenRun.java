@@ -168,7 +168,7 @@ public final class OpenRun implements Closeable {
     Qcow2Layer kept = layers.get(keeper);
     kept.close();
     FileStorage file = LayerFiles.unfrozen(site.file(rows.get(keeper)), LockMode.NONE);
-    layers.set(keeper, Qcow2Layer.open(file, options(LayerFiles.readWrite())));
+    layers.set(keeper, LayerFiles.openToReorganize(file, options(LayerFiles.readWrite())));
     if (keeper == 0) {
       new Qcow2Intake(layers.getFirst()).makeRoom(mostTaken());
     }
@@ -196,7 +196,7 @@ public final class OpenRun implements Closeable {
     for (int i = 1; i < rows.size(); i++) {
       layers.get(i).close();
       FileStorage file = LayerFiles.unfrozen(site.file(rows.get(i)), LockMode.NONE);
-      layers.set(i, Qcow2Layer.open(file, options(LayerFiles.readWrite())));
+      layers.set(i, LayerFiles.openToReorganize(file, options(LayerFiles.readWrite())));
     }
   }
 

@@ -54,6 +54,23 @@ public final class LayerFiles {
   /// a file to nobody else, and needs not: the other layer is its own.
   public static void make(Path file, Qcow2CreateOptions options, Path replaced) throws IOException {
     write(file, options);
+    finishInPlaceOf(file, replaced);
+  }
+
+  /// As [#make(Path, Qcow2CreateOptions, Path)], for the overlay of an offline snapshot. It gets a
+  /// copy of the dirty bitmaps that backup tools keep in its backing file.
+  public static void make(Path file, Qcow2CreateOptions options, Path replaced, Qcow2Layer backing)
+      throws IOException {
+    write(file, options);
+    if (!backing.bitmaps().list().isEmpty()) {
+      try (Qcow2Layer overlay = openForWriting(unfinished(file))) {
+        overlay.bitmaps().inherit(List.of(backing));
+      }
+    }
+    finishInPlaceOf(file, replaced);
+  }
+
+  private static void finishInPlaceOf(Path file, Path replaced) throws IOException {
     Ownership.of(replaced).giveTo(unfinished(file));
     flush(unfinished(file));
     finish(file);
@@ -292,6 +309,15 @@ public final class LayerFiles {
   public static Qcow2Layer openForWriting(Path file) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER), readWrite());
+  }
+
+  /// Opens a layer for a merge or a compaction. These do not change the content of any disk, so
+  /// dirty bitmaps do not record them.
+  public static Qcow2Layer openToReorganize(FileStorage file, Qcow2Options options)
+      throws IOException {
+    Qcow2Layer layer = Qcow2Layer.open(file, options);
+    layer.bitmaps().suspend();
+    return layer;
   }
 
   /// How the engine opens a layer that may be frozen, to change what no disk shows.

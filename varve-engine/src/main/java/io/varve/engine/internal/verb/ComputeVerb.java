@@ -153,6 +153,7 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
           Optional<InternalSnapshot> there = it.in(layer.snapshots().list());
           FreedSpace freed = new FreedSpace(0, 0);
           if (it.operation.equals(APPLY)) {
+            layer.bitmaps().removeAll();
             layer.snapshots().apply(there.orElseThrow());
           } else if (it.operation.equals(DELETE) && there.isPresent()) {
             freed = layer.snapshots().delete(there.get());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
+import io.varve.image.qcow2.bitmap.BitmapState;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
@@ -53,10 +54,24 @@ public final class Resize extends ListedVerb<Resize.Resized> {
                 () -> {
                   try (Sources.Opened disk =
                       sources.open(found, address, true, UnaryOperator.identity())) {
+                    if (disk.chain().top() instanceof Qcow2Layer top) {
+                      dropBitmaps(top, newSize);
+                    }
                     disk.chain().resize(newSize);
                     disk.chain().flush();
                   }
                 }));
+  }
+
+  /// Removes the dirty bitmaps that cannot follow a resize, so that the next backup is a full one:
+  /// inconsistent ones, and all of them if the disk shrinks. Those would miss the discarded range
+  /// after the disk grows again.
+  private static void dropBitmaps(Qcow2Layer top, long newSize) throws IOException {
+    for (BitmapState bitmap : top.bitmaps().list()) {
+      if (newSize < top.size() || bitmap.inconsistent()) {
+        top.bitmaps().remove(bitmap.name());
+      }
+    }
   }
 
   public static void requireSize(long size) {

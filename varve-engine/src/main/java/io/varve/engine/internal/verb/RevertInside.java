@@ -43,10 +43,15 @@ public final class RevertInside extends ListedVerb<RevertInside.Reverted> {
     List<Journal.Part> parts = new ArrayList<>();
     for (Resolver.Found found : disks) {
       LayerRow active = Layers.active(context, found.disk());
-      Path file = found.site().file(active);
       // A refusal because of a running VM leaves nothing in the journal.
-      LayerFiles.claim(file).close();
+      LayerFiles.claim(found.site().file(active)).close();
       UnknownReaders.requireNoneOn(context, found.site(), active);
+    }
+    for (Resolver.Found found : disks) {
+      LayerRow active = Layers.active(context, found.disk());
+      Path file = found.site().file(active);
+      // Before the stamp is taken: recovery would mistake this change for a write by a VM.
+      removeBitmaps(file, active.id());
       Reverted it =
           new Reverted(
               found.disk().id(), group, active.file(), active.id(), name, LayerFiles.stamp(file));
@@ -74,6 +79,13 @@ public final class RevertInside extends ListedVerb<RevertInside.Reverted> {
           NewImage now = NewImage.of(file);
           return ComputeRecords.applied(it.disk, now, now.named(it.name));
         });
+  }
+
+  /// Dirty bitmaps cannot record a revert. Without them, the next backup is a full one.
+  private static void removeBitmaps(Path file, UUID id) throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openActive(file, id)) {
+      layer.bitmaps().removeAll();
+    }
   }
 
   private static void apply(Path file, Reverted it) throws IOException {

@@ -76,7 +76,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
           .step(
               "overlay",
               () -> {
-                makeOverlay(found.site(), layer.info(), found.disk(), taken);
+                makeOverlay(found.site(), layer, found.disk(), taken);
                 Directories.flush(found.site().folder());
               })
           .step(null, standing::require);
@@ -253,10 +253,11 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   }
 
   /// Makes the next layer, complete; its name is durable once the folder is flushed.
-  private static void makeOverlay(PoolSite site, Qcow2Info info, DiskRow disk, Taken it)
+  private static void makeOverlay(PoolSite site, Qcow2Layer old, DiskRow disk, Taken it)
       throws IOException {
     Path file = site.file(PoolSite.fileName(it.next));
-    LayerFiles.make(file, overlay(site, info, disk, it), site.file(PoolSite.fileName(it.layer)));
+    Path replaced = site.file(PoolSite.fileName(it.layer));
+    LayerFiles.make(file, overlay(site, old.info(), disk, it), replaced, old);
   }
 
   /// What the next layer begins with.

@@ -40,6 +40,11 @@ public final class BitmapStore {
   /// True while no change of the disk has to be looked at.
   private volatile boolean idle = true;
 
+  private volatile boolean suspended;
+
+  /// True if the directory must stay at its offset: see [#inherit].
+  private boolean directoryPinned;
+
   /// Changes the first cluster of the image, durably.
   @FunctionalInterface
   public interface HeaderChange {
@@ -170,7 +175,7 @@ public final class BitmapStore {
   /// Records that this range of the disk is about to change. On return the bits are set and the
   /// disk says, durably, that they are in use.
   public void record(long at, long length) throws IOException {
-    if (idle || length <= 0) {
+    if (idle || length <= 0 || suspended) {
       return;
     }
     synchronized (this) {
@@ -182,6 +187,11 @@ public final class BitmapStore {
         }
       }
     }
+  }
+
+  /// Stops recording until the image is closed.
+  public void suspend() {
+    suspended = true;
   }
 
   /// Flags on disk those bitmaps that are about to differ from it: 4 bytes each, that lie in one
@@ -246,8 +256,7 @@ public final class BitmapStore {
       throw new BitmapException(storage.name(), "Bitmap already exists: " + name);
     }
     requireRoom(name, bytes, granularityBits);
-    BitmapData data = BitmapData.empty(storage, geometry, granularityBits, diskSize);
-    KeptBitmap bitmap = new KeptBitmap(bytes, granularityBits, enabled, data);
+    KeptBitmap bitmap = new KeptBitmap(bytes, granularityBits, enabled, emptyData(granularityBits));
     bitmaps.add(Math.min(position, bitmaps.size()), bitmap);
     storeOrTakeBack(() -> bitmaps.remove(bitmap));
   }
@@ -317,13 +326,60 @@ public final class BitmapStore {
     BitmapData target = requireData(find(name));
     BitmapData bits = requireData(from);
     if (bits != target) {
-      for (long at = bits.next(0, true); at >= 0; ) {
-        long end = bits.next(at, false);
-        target.set(at, end < 0 ? diskSize : end);
-        at = end < 0 ? -1 : bits.next(end, true);
-      }
+      addTo(target, from);
       storeChanges();
     }
+  }
+
+  /// Sets the bits of one of this image's bitmaps in `target`, up to the end of the smaller disk.
+  synchronized void addTo(BitmapData target, KeptBitmap source) throws IOException {
+    BitmapData bits = requireData(source);
+    for (long at = bits.next(0, true); at >= 0; ) {
+      long end = bits.next(at, false);
+      target.set(at, Math.min(end < 0 ? diskSize : end, target.diskSize()));
+      at = end < 0 ? -1 : bits.next(end, true);
+    }
+  }
+
+  /// Stores the [BitmapUnion] of adjacent layers.
+  ///
+  /// @param topFirst may include this store; the others must not change during the call
+  /// @param shared true if a QEMU may have the image open read-only. It reads the directory again
+  ///   for each query, at the offset and with the length that it first saw. The directory then
+  ///   stays in place and only grows, and stale bitmaps become inconsistent instead of being removed
+  public synchronized void inherit(List<BitmapStore> topFirst, boolean shared) throws IOException {
+    directoryPinned |= shared;
+    BitmapUnion union = new BitmapUnion(this, topFirst);
+    List<KeptBitmap> added = union.update();
+    List<KeptBitmap> stale = union.stale();
+    if (shared) {
+      stale.forEach(bitmap -> bitmap.data = null);
+    }
+    replace(shared ? List.of() : stale, added);
+  }
+
+  /// Atomically removes all bitmaps.
+  public synchronized void removeAll() throws IOException {
+    replace(List.copyOf(bitmaps), List.of());
+  }
+
+  private void replace(List<KeptBitmap> gone, List<KeptBitmap> added) throws IOException {
+    List<KeptBitmap> before = new ArrayList<>(bitmaps);
+    bitmaps.removeAll(gone);
+    bitmaps.addAll(added);
+    removed.addAll(gone);
+    storeOrTakeBack(() -> {
+      bitmaps = before;
+      removed.removeAll(gone);
+    });
+  }
+
+  synchronized List<KeptBitmap> bitmaps() {
+    return List.copyOf(bitmaps);
+  }
+
+  synchronized BitmapData emptyData(int granularityBits) {
+    return BitmapData.empty(storage, geometry, granularityBits, diskSize);
   }
 
   /// Refuses a bitmap that is missing.
@@ -414,7 +470,7 @@ public final class BitmapStore {
       return;
     }
     parts.prepare();
-    BitmapWriter writer = new BitmapWriter(parts);
+    BitmapWriter writer = new BitmapWriter(parts, directoryPinned && removed.isEmpty() ? extension : null);
     BitmapsExtension next;
     try {
       next = writer.write(bitmaps);
@@ -429,9 +485,14 @@ public final class BitmapStore {
       throw e;
     }
     try {
+      writer.overwriteDirectory();
       headerChange.apply(area -> area.withBitmaps(next));
     } catch (ImageException e) {
-      writer.undo(e);
+      if (writer.isInPlace()) {
+        parts.flushOrder().breakOff(e);
+      } else {
+        writer.undo(e);
+      }
       throw e;
     } catch (IOException e) {
       // Whether the header names the old directory or the new one is unknown.

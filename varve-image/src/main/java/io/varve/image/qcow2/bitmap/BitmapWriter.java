@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.bitmap;
 
+import io.varve.image.BitmapException;
 import io.varve.image.qcow2.alloc.ClusterRun;
 import io.varve.image.qcow2.format.BitmapDirectoryEntry;
 import io.varve.image.qcow2.format.BitmapsExtension;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Writes bitmaps beside those on disk: what changed goes to new clusters, and a new directory
 /// names all. Until the header names that directory, nothing on disk refers to what was written.
+///
+/// A directory can also be overwritten in place, if entries are only changed and appended. A crash
+/// then leaves each table offset and each set of flags old or new.
 final class BitmapWriter {
   private final ImageParts parts;
   private final Geometry geometry;
@@ -28,7 +32,12 @@ final class BitmapWriter {
 
   private String step = "";
 
-  BitmapWriter(ImageParts parts) {
+  private final @Nullable BitmapsExtension inPlace;
+  private ByteBuffer directory = ByteBuffer.allocate(0);
+
+  /// @param inPlace the directory to overwrite; null to write a new one
+  BitmapWriter(ImageParts parts, @Nullable BitmapsExtension inPlace) {
+    this.inPlace = inPlace;
     this.parts = parts;
     this.geometry = parts.geometry();
   }
@@ -46,11 +55,32 @@ final class BitmapWriter {
     if (bitmaps.isEmpty()) {
       return null;
     }
-    ByteBuffer directory = ByteBuffer.allocate(length);
+    directory = ByteBuffer.allocate(length);
     entries.forEach(entry -> entry.encode(directory));
+    if (inPlace != null) {
+      if (geometry.clustersFor(length) != geometry.clustersFor(inPlace.directorySize())) {
+        throw new BitmapException(
+            parts.storage().name(),
+            "the bitmap directory is full; remove unused bitmaps with qemu-img bitmap --remove");
+      }
+      return new BitmapsExtension(bitmaps.size(), length, inPlace.directoryOffset());
+    }
     long offset = allocate(length);
     parts.storage().write(offset, directory.flip());
     return new BitmapsExtension(bitmaps.size(), length, offset);
+  }
+
+  boolean isInPlace() {
+    return inPlace != null;
+  }
+
+  /// Overwrites a directory that stays in place, once the new tables and their refcounts are
+  /// durable. The header may count appended entries afterwards.
+  void overwriteDirectory() throws IOException {
+    if (inPlace != null) {
+      parts.storage().write(inPlace.directoryOffset(), directory.flip());
+      parts.flushOrder().barrier();
+    }
   }
 
   /// What fails if something does, in QEMU's words.
@@ -106,7 +136,7 @@ final class BitmapWriter {
   /// @param gone bitmaps that the old directory had and the new one has not
   void finish(List<KeptBitmap> bitmaps, List<KeptBitmap> gone, @Nullable BitmapsExtension old)
       throws IOException {
-    if (old != null) {
+    if (old != null && inPlace == null) {
       drop(old.directoryOffset(), old.directorySize());
     }
     for (KeptBitmap bitmap : gone) {

@@ -47,7 +47,7 @@ final class KeptBitmap {
     if (old == null) {
       return true;
     }
-    return now != null && (marked || old.auto() != enabled || needsTable());
+    return now == null ? !marked : marked || old.auto() != enabled || needsTable();
   }
 
   /// True if the table on disk is not the one that it needs.
