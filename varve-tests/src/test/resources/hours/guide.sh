@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A person's first hours, in a machine of their own: the pages of the guide are typed in their order, and
-# between them happens what happens to people. See "machine".
+# Types the pages of the guide in order, as root on a machine of its own (see "machine"), with the installed
+# package, systemd, the system's libvirt and ssh. GuideIT checks the output of the same commands.
 set -eEuo pipefail
 trap 'printf "guide: line %s failed: %s\n" $LINENO "$BASH_COMMAND" >&2' ERR
 cd
@@ -8,11 +8,15 @@ cd
 fail() { printf 'guide: %s\n' "$*" >&2; exit 1; }
 same() { qemu-img compare -U -q "$1" "$(varve disk path "$2")" || fail "$2 does not read like $1"; }
 
-# Types the commands of a page at a terminal, with a yes to each question.
-#   page NAME [SED]    what another hand does, or what stands for a placeholder
+# Types the commands of a page at a terminal, and answers yes to each question.
+#   page NAME [SED]    SED adapts commands that cannot run here as printed
 page() {
-  awk '/^```/ { typed = !inside && $0 == "```"; inside = !inside; next } typed' "/given/guide/$1.md" |
-    sed -E "${2:-}" >typed
+  awk '/^```/ { block = block ? "" : $0; next }
+    /^<!-- guest: / { print "guest", $3, $4 }
+    block == "```sh" { print }
+    block == "```console" && (continued || sub(/^\$ /, "") || sub(/^nas\$ /, "as_nas ")) {
+      print; continued = /[\\|]$/
+    }' "/given/guide/$1.md" | sed -E "s/-m 2G -accel kvm/-m 128M -accel tcg/; ${2:-}" >typed
   [ -s typed ] || fail "$1.md has no commands"
   cat >terminal <<'TERMINAL'
 stty -echo
@@ -30,18 +34,14 @@ cure() {
   sed -n 's/^  cure: //p' refusal
 }
 
-end_vms() {
-  local vm
-  for vm in $(pidof qemu-system-x86_64 || true); do kill "$vm" && tail --pid="$vm" -f /dev/null; done
+# The guest writes all the time, and does not react to the power button.
+guest() {
+  local pid
+  [ "$1" = write ] || { pid=$(cat "/run/$2.pid") && kill "$pid" && tail --pid="$pid" -f /dev/null; }
 }
-
-# A VM with the two disks of "web" from the server, started with what "attach" prints.
-start_web() {
-  local options
-  options=$(for disk in web web-data; do varve attach main/$disk; done | sed -n 's/\\$//; /^  -/p' | tr '\n' ' ')
-  eval "qemu-system-x86_64 -m 128M -accel tcg -daemonize -display none $options"
-}
-export -f end_vms start_web
+virsh() { command virsh "${@/#shutdown/destroy}"; }
+as_nas() { setpriv --reuid=backup --regid=backup --init-groups env HOME=/srv/nas "$@"; }
+export -f guest virsh as_nas
 
 # The package, made by "dev/package" a moment ago.
 printf '#!/bin/sh\nexec "$@"\n' >/usr/local/bin/sudo
@@ -49,62 +49,36 @@ chmod +x /usr/local/bin/sudo
 ln -s /given/varve-dist .
 page install '/^dev.package$/d; s/tar.xz/tar.gz/'
 
-# A guest that fits into the first sector of its disk, and counts in the second. It has less memory than
-# in the guide.
-{ cat /given/boot-sector; head -c 8M /dev/urandom; head -c 8M /dev/zero; head -c 8M /dev/urandom; } >system.raw
-truncate -s 64M system.raw
-qemu-img convert -f raw -O qcow2 -c system.raw shop.qcow2
-small='s/-m 2G/-m 128M/'
-page first-vm "/--libvirt/d; $small"
-count() { varve disk read "$1" 512 2 | od -An -tu2 | tr -d ' '; }
-page vms "s/^varve vm revert/end_vms; &/; $small"
-[ "$(count shop@lunch)" -gt "$(count shop@noon)" ] || fail "the guest did not go on counting"
-end_vms
+# The guest fits into the first sector and counts in the second. ext4 uses neither.
+mkdir -p files/etc/nginx /var/lib/libvirt/images /mnt/lun7 /backup
+echo '127.0.0.1 localhost' >files/etc/hosts
+head -c 16M /dev/urandom >files/data
+mke2fs -q -t ext4 -d files system.raw 64M
+dd if=/given/boot-sector of=system.raw conv=notrunc status=none
+qemu-img convert -f raw -O qcow2 -c system.raw /tmp/debian.qcow2
+cp /tmp/debian.qcow2 /var/lib/libvirt/images/shop.qcow2
 
-varve disk create main/web 64M
-varve disk create main/web-data 64M
-page serve 's/^varve serve main .*, or: //; s/^varve vm add web/start_web; &/'
-end_vms
-systemctl disable --now varve-serve
-varve snapshot create shop@clean
-page space
-
-# The first VM again, for a person with libvirt: a home and a pool of its own, and QEMU as another user.
 useradd -r -d /var/lib/libvirt -s /usr/sbin/nologin libvirt-qemu
 /usr/sbin/virtlogd -d
 /usr/sbin/libvirtd -d
-start_domain() {
-  virsh define /dev/stdin <<DOMAIN
+virsh define /dev/stdin <<DOMAIN
 <domain type='qemu'>
   <name>shop</name><memory unit='MiB'>128</memory><os><type arch='x86_64'>hvm</type></os>
   <features><acpi/></features>
   <devices>
     <disk type='file' device='disk'>
-      <driver name='qemu' type='qcow2'/><source file='$(varve disk path shop)'/><target dev='vda' bus='virtio'/>
+      <driver name='qemu' type='qcow2'/><source file='/var/lib/libvirt/images/shop.qcow2'/>
+      <target dev='vda' bus='virtio'/>
     </disk>
   </devices>
 </domain>
 DOMAIN
-  virsh start shop
-}
-export -f start_domain
-export VARVE_HOME=~/with-libvirt
-page first-vm "0,/--qmp/{ /^qemu-system/,/--qmp/d }; s#/srv/varve#/srv/virt#; $small
-  s/^varve vm add shop --libvirt/start_domain; &/"
-end_vms
-varve serve main --group libvirt-qemu &
-timeout 60 bash -c 'until varve attach shop --vm shop; do sleep 1; done'
 virsh start shop
-virsh dumpxml shop | grep "protocol='nbd'"
-virsh destroy shop
-varve detach shop --vm shop
-virsh start shop
-[ "$(virsh domblklist shop | awk '/vda/ { print $2 }')" = "$(varve disk path shop)" ] ||
-  fail "the domain does not have its file again"
-virsh destroy shop
-kill %%
-wait %% || true
-unset VARVE_HOME
+page bring-in
+page snapshots
+count() { varve disk read "$1" 512 2 | od -An -tu2 | tr -d ' '; }
+[ "$(count shop@lunch)" != 0 ] || fail "the guest does not count"
+page clones
 
 # Images as their makers hand them out.
 qemu-img convert -f raw -O qcow2 -c system.raw noble-server-cloudimg-amd64.img
@@ -118,22 +92,21 @@ varve disk import main/ubuntu noble-server-cloudimg-amd64.img
 varve disk import main/fedora Fedora-Cloud.x86_64.qcow2
 varve disk import main/azure azure.vhd
 varve disk import main/photon photon.vmdk
-unpack=$(cure varve disk import main/debian debian-13-generic-amd64.tar.xz)
+unpack=$(cure varve disk import main/trixie debian-13-generic-amd64.tar.xz)
 bash -c "${unpack#*: }"
-varve disk import main/debian disk.raw
-for disk in ubuntu fedora azure photon debian; do same system.raw $disk; done
+varve disk import main/trixie disk.raw
+for disk in ubuntu fedora azure photon trixie; do same system.raw $disk; done
 
 # Twenty clones, an upgrade that breaks one, and the way back.
 varve snapshot create ubuntu@golden
-varve clone fast ubuntu@golden web --count 20
-varve snapshot create web-007@before-upgrade
-varve disk write web-007 0 --pattern 0xff --length 8M
-if qemu-img compare -q system.raw "$(varve disk path web-007)"; then fail "nothing was broken"; fi
-varve snapshot revert web-007@before-upgrade --keep-as broken --yes
-for disk in web-001 web-007 web-020; do same system.raw $disk; done
+varve clone fast ubuntu@golden app --count 20
+varve snapshot create app-007@before-upgrade
+varve disk write app-007 0 --pattern 0xff --length 8M
+if qemu-img compare -q system.raw "$(varve disk path app-007)"; then fail "nothing was broken"; fi
+varve snapshot revert app-007@before-upgrade --keep-as broken --yes
+for disk in app-001 app-007 app-020; do same system.raw $disk; done
 
 # Schedules. The timer of systemd comes round; here more often than as shipped.
-varve disk create main/db 64M
 mkdir -p /etc/systemd/system/varve-upkeep.timer.d
 printf '[Timer]\nOnCalendar=*:*:0/5\n' >/etc/systemd/system/varve-upkeep.timer.d/often.conf
 page schedules
@@ -149,8 +122,6 @@ grep -q 'taken' upkeep.log || fail "the timer took no snapshots"
 usermod -d /srv/nas -s /bin/bash backup
 install -d -o backup /srv/nas /srv/nas/.ssh
 install -d -m 755 /run/sshd
-as_nas() { setpriv --reuid=backup --regid=backup --init-groups env HOME=/srv/nas "$@"; }
-export -f as_nas
 mkdir -p ~/.ssh
 ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
 as_nas ssh-keygen -q -t ed25519 -N '' -f /srv/nas/.ssh/id_ed25519
@@ -158,29 +129,40 @@ ssh-keygen -q -t ed25519 -N '' -f host-key
 for host in nas vmhost; do echo "$host $(cat host-key.pub)"; done >/etc/ssh/ssh_known_hosts
 /usr/sbin/sshd -f /dev/null -h ~/host-key
 key=$(cut -d ' ' -f 2 ~/.ssh/id_ed25519.pub)
-sed -n "/^restrict,/s#AAAA\.\.\.#$key#p" /given/guide/copies.md >/srv/nas/.ssh/authorized_keys
+sed -n "/^restrict,/s#AAAA\.\.\.#$key#p" /given/guide/replication.md >/srv/nas/.ssh/authorized_keys
 cp /srv/nas/.ssh/id_ed25519.pub ~/.ssh/authorized_keys
-as_nas varve pool create main /srv/nas/varve
-page copies 's/^varve (schedule|disk send main.shop root)/as_nas &/'
-same "$(as_nas varve disk path web-020)" web-020
+page replication
+varve disk send main backup@nas:vault
+same "$(as_nas varve disk path app-020)" app-020
 as_nas varve doctor
+
+page files
+page space
+mkdir -p /etc/systemd/system/varve-serve.service.d
+sed -n '/^```ini/,/^```$/{/```/!p}' /given/guide/serve.md >/etc/systemd/system/varve-serve.service.d/group.conf
+page serve 's/^varve serve .*/systemctl enable --now varve-serve/'
+[ "$(virsh domblklist shop | awk '/vda/ { print $2 }')" = "$(varve disk path shop)" ] ||
+  fail "the domain does not have its file again"
+virsh destroy shop
+systemctl disable --now varve-serve
+page external-storage
 
 # A week by the clock, with a copy that follows to a small file system.
 mkdir /mnt/usb
 mount -t tmpfs -o size=160M usb /mnt/usb
 varve pool create usb /mnt/usb/varve
-varve copy forget main backup@nas:main
+varve copy forget main backup@nas:vault
 varve schedule set main --keep none
-varve schedule set main/web-007 --keep 6h,7d
-varve disk send main/web-007 usb --follow
+varve schedule set main/app-007 --keep 6h,7d
+varve disk send main/app-007 usb --follow
 start=$(date +%s)
 for ((hour = 42; hour <= 168; hour += 42)); do
-  varve disk write web-007 40M --pattern $((hour % 256)) --length 64K >/dev/null
+  varve disk write app-007 40M --pattern $((hour % 256)) --length 64K >/dev/null
   faketime "@$((start + hour * 3600))" varve upkeep >upkeep.log || fail "upkeep: $(cat upkeep.log)"
 done
-taken=$(varve snapshot find -H main/web-007 | grep -c '@auto-')
+taken=$(varve snapshot find -H main/app-007 | grep -c '@auto-')
 [ "$taken" -ge 4 ] && [ "$taken" -le 13 ] || fail "$taken snapshots are left of a week"
-same "$(varve disk path usb/web-007)" web-007
+same "$(varve disk path usb/app-007)" app-007
 
 # The small file system fills up. What the refusal and the guide advise makes room.
 varve pool set usb --undelete-for 7d
@@ -198,9 +180,10 @@ systemctl is-failed varve-upkeep
 [ "$(systemctl show -P ExecMainStatus varve-upkeep)" = 3 ] || fail "no exit code 3"
 varve schedule set usb/new --keep none
 
-mkdir -p /backup /mnt/moved
-varve snapshot delete shop@evening --background --yes
-page questions "s/3f2a91bc/$(varve job list -H | head -n 1 | cut -f 1)/; s#^varve pool rescan#mv /srv/varve /mnt/moved/; &#"
+page troubleshooting 's/^varve snapshot revert shop@sunday/! &/'
+mkdir /mnt/moved
+mv /srv/varve /mnt/moved/
+varve pool rescan /mnt/moved/varve --yes
 varve doctor
 
 # The disks outlive the program.

@@ -12,7 +12,7 @@ import java.nio.ByteBuffer;
 ///
 /// **Durability.** A change is visible to reads at once and durable after the next [#flush()]. A
 /// crash loses at most what was not flushed, leaks clusters at worst, and never leaves a reference
-/// to a cluster that is not counted (ARCHITECTURE.md, flush order).
+/// to a cluster that is not counted (docs/internals/flush-order.md).
 public interface WritableLayer extends Layer {
   /// Writes all of `src` at `at`; the range must end within [#size()].
   void write(GuestOffset at, ByteBuffer src, Below below) throws IOException;

@@ -27,7 +27,14 @@ public final class Checkout {
   /// Every page of the documentation, README among them.
   public static List<Path> pages() {
     var found = new ArrayList<Path>();
-    for (String start : List.of("README.md", "CHANGELOG.md", "ARCHITECTURE.md", "docs")) {
+    for (String start :
+        List.of(
+            "README.md",
+            "CHANGELOG.md",
+            "ARCHITECTURE.md",
+            "CONTRIBUTING.md",
+            "SECURITY.md",
+            "docs")) {
       try (var files = Files.walk(root().resolve(start))) {
         files.filter(file -> file.toString().endsWith(".md")).forEach(found::add);
       } catch (IOException e) {

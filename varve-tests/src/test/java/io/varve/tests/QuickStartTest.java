@@ -118,22 +118,20 @@ class QuickStartTest {
   /// Programs of their own, in a folder of their own. The second offers what the first has made.
   @Test
   void theProgramsForSingleDisksRunAsTheyArePrinted() throws IOException {
-    assertThat(printedProgram("README.md", 1, "Disk.java")).isEqualTo("first\n");
+    assertThat(printedProgram("docs/java.md", 1, "Disk.java")).isEqualTo("first\n");
     assertThat(printedProgram("docs/nbd.md", 1, "Serve.java")).isEqualTo("first\n");
   }
 
   @Test
   void theFlagIsNamedBesideThePrograms() throws IOException {
-    for (String page : List.of("README.md", "docs/java.md")) {
-      assertThat(Files.readString(Checkout.root().resolve(page)))
-          .contains("`java " + FLAG + " -cp");
-    }
+    assertThat(Files.readString(Checkout.root().resolve("docs/java.md")))
+        .contains("`java " + FLAG + " -cp");
   }
 
   /// It makes a pool in the home that the command line would use.
   @Test
   void theProgramForPlatformsRunsAsItIsPrinted() throws IOException {
-    List<String> options = printedProgram("docs/java.md", 1, "Cloud.java").lines().toList();
+    List<String> options = printedProgram("docs/java.md", 2, "Cloud.java").lines().toList();
     assertThat(options).hasSize(2).doesNotHaveDuplicates();
     Path home = folder.resolve("home");
     try (Varve varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
@@ -148,7 +146,7 @@ class QuickStartTest {
 
   @Test
   void theCallInThePlaceOfQemuImgRunsAsItIsPrinted() throws IOException {
-    assertThat(printedProgram("docs/java.md", 2, "Cloud.java"))
+    assertThat(printedProgram("docs/java.md", 3, "Cloud.java"))
         .contains("\"virtual-size\": 10737418240", "\"format\": \"qcow2\"");
   }
 

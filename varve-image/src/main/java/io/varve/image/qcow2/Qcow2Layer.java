@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// **Threads.** Any. [LayerLock] tells what runs beside what: whatever changes the index has it
 /// alone, a write to a new place for two moments only. A thread that holds a layer's lock may read
-/// layers beneath it, never one above (ARCHITECTURE.md, lock order).
+/// layers beneath it, never one above (docs/internals/lock-order.md).
 ///
 /// **Durability.** See [WritableLayer]; [FlushOrder] arranges the order of disk writes.
 public final class Qcow2Layer implements WritableLayer {

@@ -3,56 +3,121 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.LibvirtDaemon;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 
-/// What README and guide say to type works, from top to bottom. Lines of other programs are passed
-/// over.
+/// Runs the examples of the manual against a real libvirt daemon, and compares their output with
+/// what the pages show. [GuidePage] describes the notation.
+///
+/// With `-Dvarve.guide=write` it updates the output in the pages instead.
 class GuideIT {
-  @TempDir Path folder;
+  private static final boolean WRITE = "write".equals(System.getProperty("varve.guide"));
 
-  @ParameterizedTest
-  @ValueSource(strings = {"README.md", "docs/guide/first-vm.md"})
-  void worksInANewHome(String page) throws IOException {
-    assertWorks(page, "bash rm -r home srv/varve");
+  /// These need a checkout or a machine of their own. `PackageIT` runs the guide on one.
+  private static final Pattern NEEDS_MACHINE =
+      Pattern.compile("(git|\\./varve|dev/package|sudo|tar|varve-0\\S+|systemctl|journalctl)\\b.*");
+
+  private static LibvirtDaemon libvirt;
+
+  @BeforeAll
+  static void startLibvirt() throws IOException {
+    libvirt = LibvirtDaemon.start();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"space", "questions", "schedules", "serve"})
-  void worksBesideWhatIsThere(String page) throws IOException {
-    assertWorks(
-        "docs/guide/" + page + ".md",
-        "snapshot create shop@test-1; snapshot delete shop@monday --background;"
-            + "disk create main/db 1G; disk create main/scratch 1G");
-  }
-
-  private void assertWorks(String page, String before) throws IOException {
-    List<String> typed = lines(Files.readString(Checkout.root().resolve(page)));
-    assertThat(typed).isNotEmpty();
-    try (TypedStage stage = new TypedStage(folder)) {
-      assertThat(stage.works(before, typed)).isEmpty();
+  @AfterAll
+  static void stopLibvirt() throws IOException {
+    if (libvirt != null) {
+      libvirt.close();
     }
   }
 
-  /// The commands in the page's blocks, as a shell would see them. A pool that was moved is left to
-  /// [ExamplesIT].
-  private static List<String> lines(String page) {
-    List<String> lines = new ArrayList<>();
-    boolean inside = false;
-    for (String line : page.replace("\\\n", " ").split("\n")) {
-      if (line.startsWith("```")) {
-        inside = !inside && line.equals("```");
-      } else if (inside && line.matches("varve (?!pool rescan).*")) {
-        lines.add(line);
+  @Test
+  void readmeWorksAsShown() throws IOException {
+    assertWork("r", List.of(Checkout.root().resolve("README.md")));
+  }
+
+  @Test
+  void tourWorksAsShown() throws IOException {
+    assertWork("t", List.of(Checkout.root().resolve("docs/tour.md")));
+  }
+
+  /// Each page continues where the one before it ended, in the order of the table of contents.
+  @Test
+  void guideWorksAsShown() throws IOException {
+    Path guide = Checkout.root().resolve("docs/guide");
+    List<Path> pages =
+        Pattern.compile("\\]\\(([\\w-]+\\.md)\\)")
+            .matcher(Files.readString(guide.resolve("README.md")))
+            .results()
+            .map(link -> guide.resolve(link.group(1)))
+            .toList();
+    try (Stream<Path> all = Files.list(guide)) {
+      assertThat(all.filter(page -> !page.endsWith("README.md")))
+          .containsExactlyInAnyOrderElementsOf(pages);
+    }
+    assertWork("g", pages);
+  }
+
+  private static void assertWork(String directory, List<Path> pages) throws IOException {
+    List<String> differences = new ArrayList<>();
+    try (GuideHost host = new GuideHost(libvirt, directory)) {
+      for (Path page : pages) {
+        differences.addAll(run(host, page));
       }
     }
-    return lines;
+    assertThat(differences)
+        .as("If the new output is right: dev/quick tests -Dvarve.guide=write GuideIT")
+        .isEmpty();
+  }
+
+  /// Returns the outputs that differ. A command that fails ends the test, unless the page shows an
+  /// error message for it.
+  private static List<String> run(GuideHost host, Path file) throws IOException {
+    GuidePage page = new GuidePage(file);
+    assertThat(page.steps()).as("examples in %s", file).isNotEmpty();
+    List<String> differences = new ArrayList<>();
+    Map<GuidePage.Command, String> outputs = new LinkedHashMap<>();
+    for (GuidePage.Step step : page.steps()) {
+      if (step instanceof GuidePage.GuestAction guest) {
+        host.guest(guest.action(), guest.vm());
+      } else if (step instanceof GuidePage.Command command
+          && (command.showsOutput() || !NEEDS_MACHINE.matcher(command.text()).matches())) {
+        String shown = page.shownOutput(command);
+        GuideHost.Result result = host.run(command.host(), command.text());
+        String report =
+            "%n%s:%d: %s%n--- shown%n%s%n--- actual, exit code %d%n%s"
+                .formatted(
+                    file.getFileName(),
+                    command.outputStart(),
+                    command.text(),
+                    shown,
+                    result.exit(),
+                    result.output());
+        assertThat(result.exit() != 0).as("%s", report).isEqualTo(shown.startsWith("varve: "));
+        if (command.showsOutput()) {
+          outputs.put(command, result.output());
+          if (!GuidePage.comparable(shown).equals(GuidePage.comparable(result.output()))) {
+            differences.add(report);
+          }
+        }
+      }
+    }
+    if (WRITE) {
+      page.rewrite(outputs);
+      return List.of();
+    }
+    return differences;
   }
 }

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 /// references of the epoch lead to nothing but what the guest wrote in it, to clusters that were
 /// zero before (nobody said [#keepOrder()]), the first barrier protects nothing that a flush has
 /// promised, and is left out. After a crash such a cluster may read as zero. (spec: "Reference
-/// count handling"; ARCHITECTURE.md, "Flush order".)
+/// count handling"; docs/internals/flush-order.md.)
 ///
 /// **No count at all.** Where counts may lag behind (spec: "lazy refcounts"), an epoch leaves them
 /// out: they are written by [#settle()], and the image is marked as dirty until then.
