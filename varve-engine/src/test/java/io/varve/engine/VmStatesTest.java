@@ -279,9 +279,7 @@ class VmStatesTest {
     vm.close();
     vm = new FakeVm("states-" + root.getFileName(), file("b"));
 
-    assertThat(snapshots())
-        .extracting(VmSnapshotView::problem)
-        .containsExactlyInAnyOrder(null, "the VM does not have all of its disks now: p/a");
+    assertThat(snapshots()).extracting(VmSnapshotView::detached).containsExactly(List.of("p/a"));
   }
 
   /// Varve dies before each step in turn.

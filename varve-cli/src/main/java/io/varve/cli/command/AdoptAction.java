@@ -120,7 +120,12 @@ final class AdoptAction extends Action {
       }
     }
     report.notes().forEach(note -> lines.add("  note: " + note));
-    if (report.done() && !copy) {
+    for (String vm : report.vms()) {
+      lines.add(
+          "  the definition of VM %s %s"
+              .formatted(vm, report.done() ? "was updated" : "would be updated"));
+    }
+    if (report.done() && !copy && report.vms().isEmpty()) {
       lines.addAll(opened(report.files()));
     }
     return lines;

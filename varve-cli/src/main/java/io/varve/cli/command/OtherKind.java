@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.image.words.ShellWord;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -54,16 +55,21 @@ final class OtherKind {
         error.code(),
         error.reason(),
         "'%s' is a %s: varve %s %s"
-            .formatted(
-                name(words.getFirst()),
-                vm ? "disk" : "VM",
-                other,
-                words.stream().collect(Collectors.joining(" "))));
+            .formatted(name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words)));
+  }
+
+  /// `vm show` takes no snapshot.
+  private static String arguments(String command, List<String> words) {
+    return command.equals("vm show")
+        ? name(words.getFirst())
+        : words.stream().map(ShellWord::of).collect(Collectors.joining(" "));
   }
 
   private static @Nullable String command(boolean vm, String command, String word) {
-    boolean state = vm && command.equals("vm delete") && word.contains("@");
-    return state ? "snapshot delete" : (vm ? OF_DISKS : OF_VMS).get(command);
+    if (vm && word.contains("@") && (command.equals("vm delete") || command.equals("vm show"))) {
+      return command.replace("vm ", "snapshot ");
+    }
+    return (vm ? OF_DISKS : OF_VMS).get(command);
   }
 
   private static String name(String word) {

@@ -8,6 +8,7 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.RescanReport;
@@ -60,6 +61,7 @@ final class Shapes {
 
   static Shape adopted(AdoptReport report) {
     return shape()
+        .with("vms", report.vms())
         .with("pool", report.pool())
         .with("done", report.done())
         .with(
@@ -217,8 +219,19 @@ final class Shapes {
                         .with("disk", disk.disk()))
                 .toList())
         .with("snapshots", vm.snapshots().stream().map(Shapes::vmState).toList())
+        .with("excluded", excluded(vm.excluded()))
         .with("problem", vm.problem())
         .with("cure", vm.cure());
+  }
+
+  static List<Shape> excluded(List<ExcludedDisk> disks) {
+    return disks.stream()
+        .map(disk ->
+            shape()
+                .with("device", disk.device().isEmpty() ? null : disk.device())
+                .with("source", disk.source())
+                .with("writable", disk.writable()))
+        .toList();
   }
 
   static Shape vmState(VmSnapshotView state) {
@@ -232,7 +245,9 @@ final class Shapes {
         .with("program", state.program())
         .with("problem", state.problem())
         .with("parent", state.parent())
-        .with("current", state.current());
+        .with("current", state.current())
+        .with("excludedDisks", state.excluded())
+        .with("detachedDisks", state.detached());
   }
 
   /// @param files that the disks write to after it, in the order of their snapshots
@@ -249,6 +264,7 @@ final class Shapes {
         .with("pauseMicros", taken.pause().toNanos() / 1000)
         .with("snapshots", snapshots)
         .with("notInPool", taken.left())
+        .with("excluded", excluded(taken.excluded()))
         .with("troubles", taken.troubles());
   }
 

@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
@@ -82,8 +83,11 @@ final class VmDelete extends Action {
       shapes.add(PreviewText.shape(preview).with("disk", disk.toString()));
     });
     lines.addAll(memory(session, vm));
+    List<ExcludedDisk> kept = kept(session.varve().vms().show(vm));
+    lines.addAll(VmText.excluded("would not be deleted", kept));
     lines.add("nothing was changed");
-    session.answer(shape(vm).with("previews", shapes), lines);
+    session.answer(
+        shape(vm).with("previews", shapes).with("excluded", Shapes.excluded(kept)), lines);
   }
 
   private Shapes.Shape shape(String vm) {
@@ -154,15 +158,29 @@ final class VmDelete extends Action {
         && deleted.values().stream().anyMatch(each -> !each.jobs().isEmpty())) {
       lines.addAll(HeldSpace.lines(session, deleted.keySet()));
     }
-    session.answer(shape(vm).with("deletions", told.shapes()), lines);
+    List<ExcludedDisk> kept = kept(before);
+    lines.addAll(VmText.excluded("not deleted", kept));
+    session.answer(
+        shape(vm).with("deletions", told.shapes()).with("excluded", Shapes.excluded(kept)), lines);
+  }
+
+  /// The parts of the VM, or of its snapshot, that the delete leaves.
+  private List<ExcludedDisk> kept(VmView vm) {
+    if (state == null) {
+      return vm.excluded();
+    }
+    return vm.snapshots().stream()
+        .filter(each -> each.name().equals(state))
+        .flatMap(each -> each.detached().stream())
+        .map(disk ->
+            new ExcludedDisk("", disk + "@" + state + ", whose disk the VM no longer has", true))
+        .toList();
   }
 
   /// What the user may want to delete by other means.
   private List<String> left(VmView vm) {
     List<String> lines = new ArrayList<>();
-    vm.disks().stream()
-        .filter(disk -> disk.disk() == null)
-        .forEach(disk -> lines.add("  %s stays: it lies in no pool".formatted(disk.file())));
+
     if (!undefine && VmAddress.isLibvirt(vm.address()) && vm.program() != null) {
       lines.add("  its definition stays in libvirt. To delete that too:");
       String order = "undefine --snapshots-metadata --managed-save --nvram";

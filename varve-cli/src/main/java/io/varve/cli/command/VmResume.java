@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.cli.text.Elapsed;
-import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import java.util.List;
@@ -44,7 +43,7 @@ final class VmResume extends Action {
     boolean memory =
         vm.snapshots().stream()
             .filter(state -> state.name().equals(snapshot))
-            .anyMatch(VmResume::hasMemory);
+            .anyMatch(state -> VmText.isResumable(vm, state));
     if (!memory || vm.status() == VmStatus.RUNNING || vm.status() == VmStatus.PAUSED) {
       return List.of();
     }
@@ -54,9 +53,5 @@ final class VmResume extends Action {
             + (starts ? "" : "start QEMU with -incoming defer, then ")
             + "varve vm resume "
             + vm.name());
-  }
-
-  private static boolean hasMemory(VmSnapshotView state) {
-    return state.memoryBytes() > 0;
   }
 }

@@ -191,6 +191,7 @@ final class VmSnapshots {
                   goesOn && after.problem() == null
                       ? "; its guest goes on from there"
                       : runs(before) ? "; its guest starts anew" : ""));
+      lines.addAll(VmText.excluded("not reverted", after.excluded()));
       if (after.problem() != null) {
         lines.add("  trouble: " + after.problem());
       }
@@ -209,11 +210,14 @@ final class VmSnapshots {
     }
 
     private static boolean runs(VmView vm) {
-      return vm.status() != VmStatus.OFF && vm.status() != VmStatus.UNREACHABLE;
+      return Set.of(VmStatus.RUNNING, VmStatus.PAUSED, VmStatus.WAITING).contains(vm.status());
     }
 
     /// What would be lost; empty for nothing, and where the verb is refused anyway.
     private String question(Session session, VmView vm, Point point, LeftBehind left) {
+      if (vm.status() == VmStatus.SAVED) {
+        return "";
+      }
       if (runs(vm)) {
         return restart
             ? "Stops the guest of %s where it is, and starts it anew from @%s.%s"
@@ -222,7 +226,7 @@ final class VmSnapshots {
       }
       boolean changed = now(session, inPools(vm)).stream().anyMatch(DiskView::changedSince);
       return changed && keepAs == null
-          ? "Reverts all disks of %s to @%s.%s".formatted(vm.name(), point.snapshot(), lost(left))
+          ? "Reverts the disks of %s to @%s.%s".formatted(vm.name(), point.snapshot(), lost(left))
           : "";
     }
 

@@ -35,7 +35,7 @@ final class VmStandstill {
   /// True if a VM that runs can go on with the memory of a snapshot, without a new start.
   static boolean hasMemory(VmView vm, String snapshot) {
     return vm.snapshots().stream()
-        .anyMatch(state -> state.name().equals(snapshot) && state.memoryBytes() > 0);
+        .anyMatch(state -> state.name().equals(snapshot) && VmText.isResumable(vm, state));
   }
 
   /// True if the disks of a VM keep their snapshots, and its memory, inside their images.

@@ -8,6 +8,7 @@ import io.varve.cli.text.TreeLines;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -18,9 +19,11 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// What `varve vm` tells people.
@@ -55,14 +58,35 @@ final class VmText {
     if (vm.status() == VmStatus.WAITING) {
       facts.row("waits for", "its memory: varve vm resume " + vm.name());
     }
+    if (vm.status() == VmStatus.SAVED) {
+      facts.row("saved", "its next start restores a managed save");
+    }
     if (!vm.disks().isEmpty() && vm.snapshots().isEmpty()) {
       facts.row("snapshots", "none that all its disks have");
     }
     List<String> lines = new ArrayList<>();
     lines.add("vm %s: %s".formatted(vm.name(), Shapes.word(vm.status())));
     lines.addAll(facts.forPeople("  "));
-    lines.addAll(vm.disks().isEmpty() ? List.of() : disks(vm).forPeople("  "));
+    Table disks = disks(vm);
+    lines.addAll(disks.isEmpty() ? List.of() : disks.forPeople("  "));
+    lines.addAll(excluded("not in snapshots", vm.excluded()));
     return lines;
+  }
+
+  /// One line for each writable disk that an operation leaves out.
+  static List<String> excluded(String what, List<ExcludedDisk> disks) {
+    return disks.stream()
+        .filter(ExcludedDisk::writable)
+        .map(disk -> "  " + what + ": " + disk.label())
+        .toList();
+  }
+
+  /// True if the VM has the disks that the snapshot's memory depends on, and no others.
+  static boolean isResumable(VmView vm, VmSnapshotView snapshot) {
+    return snapshot.memoryBytes() > 0
+        && snapshot.excluded().isEmpty()
+        && snapshot.detached().isEmpty()
+        && vm.excluded().stream().noneMatch(ExcludedDisk::writable);
   }
 
   /// Tells of devices with a frozen layer of a pool, as a VM has them that was started with an old
@@ -92,6 +116,11 @@ final class VmText {
     for (VmDiskView disk : vm.disks()) {
       table.row(or(disk.device(), "-"), or(disk.disk(), "-"), disk.file());
     }
+    for (ExcludedDisk disk : vm.excluded()) {
+      if (vm.disks().stream().noneMatch(listed -> listed.device().equals(disk.device()))) {
+        table.row(disk.device(), "-", disk.source());
+      }
+    }
     return table;
   }
 
@@ -115,13 +144,8 @@ final class VmText {
                     ? ""
                     : "; the guest stood for " + Elapsed.human(taken.pause())));
     lines.add("  " + consistency(spec.asked(), taken.reached()));
-    if (!taken.left().isEmpty()) {
-      lines.add(
-          "  not in it, because they are no files of a pool: " + String.join(", ", taken.left()));
-      lines.add(
-          "    a disk from varve serve has snapshots of its own: varve snapshot create DISK@"
-              + taken.name());
-    }
+    lines.addAll(excluded("not in the snapshot", taken.excluded()));
+
     taken.troubles().forEach(trouble -> lines.add("  trouble: " + trouble));
     now.forEach(disk -> lines.addAll(NewFile.lines(disk)));
     return lines;
@@ -162,8 +186,35 @@ final class VmText {
             Column.right("MEMORY"),
             Column.left("GOES BACK BY"));
     boolean inside = VmStandstill.isInside(session, vm);
-    tree(vm, session.unicode()).forEach(line -> row(session, table, line, inside));
-    return session.table(table, "  ");
+    tree(vm, session.unicode())
+        .forEach(line -> row(session, table, line, !inside && isResumable(vm, line.node())));
+    List<String> lines = new ArrayList<>(session.table(table, "  "));
+    lines.addAll(differences(vm, VmSnapshotView::excluded, "is not part of"));
+    lines.addAll(differences(vm, VmSnapshotView::detached, "is no longer attached, but part of"));
+    return lines;
+  }
+
+  /// One line for each disk, however many snapshots it concerns.
+  private static List<String> differences(
+      VmView vm, Function<VmSnapshotView, List<String>> disks, String relation) {
+    Map<String, List<String>> snapshots = new LinkedHashMap<>();
+    for (VmSnapshotView snapshot : vm.snapshots()) {
+      disks
+          .apply(snapshot)
+          .forEach(disk ->
+              snapshots.computeIfAbsent(disk, _ -> new ArrayList<>()).add("@" + snapshot.name()));
+    }
+    List<String> lines = new ArrayList<>();
+    snapshots.forEach((disk, names) ->
+        lines.add(
+            "  %s %s %s"
+                .formatted(
+                    disk,
+                    relation,
+                    names.size() <= 3
+                        ? String.join(", ", names)
+                        : "%d snapshots up to %s".formatted(names.size(), names.getLast()))));
+    return lines;
   }
 
   static List<TreeLines.Line<VmSnapshotView>> tree(VmView vm, boolean unicode) {
@@ -192,7 +243,7 @@ final class VmText {
   }
 
   private static void row(
-      Session session, Table table, TreeLines.Line<VmSnapshotView> line, boolean inside) {
+      Session session, Table table, TreeLines.Line<VmSnapshotView> line, boolean resumable) {
     VmSnapshotView state = line.node();
     if (state == HERE) {
       table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "");
@@ -204,11 +255,11 @@ final class VmText {
         what(state.reached())
             + (state.asked() == state.reached() ? "" : " (asked: " + what(state.asked()) + ")"),
         state.memoryBytes() == 0 ? "-" : session.size(state.memoryBytes()),
-        state.problem() != null ? "! " + state.problem() : way(state, inside));
+        state.problem() != null ? "! " + state.problem() : way(resumable));
   }
 
-  private static String way(VmSnapshotView state, boolean inside) {
-    return state.memoryBytes() == 0 || inside ? "vm revert" : "vm revert, then vm resume or a boot";
+  private static String way(boolean resumable) {
+    return resumable ? "vm revert, then vm resume or a boot" : "vm revert";
   }
 
   /// What is noted of the state that the snapshot of a disk belongs to.

@@ -26,6 +26,7 @@ import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.space.LayerSpaces;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.space.TreeViews;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.CloneLinked;
 import io.varve.engine.internal.verb.ComputeVerb;
@@ -74,6 +75,7 @@ public record Parts(
     SnapshotViews snapshotViews,
     TakeSnapshot takeSnapshot,
     Runners runners,
+    Definitions definitions,
     WaitingClients waiting,
     TakeLiveSnapshot takeLive,
     RevertDisk revert,
@@ -108,11 +110,13 @@ public record Parts(
 
   public static Parts of(Context context) {
     Resolver resolver = new Resolver(context);
-    Runners runners = new Runners(new VmBook(context.config().home(), resolver::idOf));
+    Runners runners =
+        new Runners(new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context));
     WaitingClients waiting = new WaitingClients(context, runners);
     Journal journal = new Journal(context, waiting::requireNone);
-    JobRunner jobs = new JobRunner(context, journal, new ChainRefresh(context, runners), waiting);
     Definitions definitions = new Definitions(context, runners);
+    JobRunner jobs =
+        new JobRunner(context, journal, new ChainRefresh(context, runners, definitions), waiting);
     Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners, waiting);
     OpenSessions sessions = new OpenSessions(context);
     Sources sources = new Sources(context, sessions, waiting);
@@ -142,6 +146,7 @@ public record Parts(
             new SnapshotViews(context, spaces),
             takeSnapshot,
             runners,
+            definitions,
             waiting,
             new TakeLiveSnapshot(context, journal, takeSnapshot, runners),
             revert,

@@ -10,7 +10,12 @@ import org.jspecify.annotations.Nullable;
 /// @param files bases before what stands on them
 /// @param notes what is worth knowing
 /// @param done false if nothing was changed
-public record AdoptReport(String pool, List<File> files, List<String> notes, boolean done) {
+/// @param vms registered VMs whose definitions were, or would be, pointed at the moved files
+public record AdoptReport(
+    String pool, List<File> files, List<String> notes, boolean done, List<String> vms) {
+  public AdoptReport(String pool, List<File> files, List<String> notes, boolean done) {
+    this(pool, files, notes, done, List.of());
+  }
 
   /// One file of a chain.
   ///

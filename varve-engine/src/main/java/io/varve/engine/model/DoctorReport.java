@@ -78,7 +78,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// delete.
     LEFT_SNAPSHOT,
     /// A disk that lacks unflushed writes of its VM until `varve serve` has put them back.
-    AWAITS_SERVER
+    AWAITS_SERVER,
+    /// The definition or managed save of a VM names a frozen or missing layer, or cannot be read.
+    VM_DEFINITION
   }
 
   /// How many are left that [DoctorSpec#fix()] would mend.

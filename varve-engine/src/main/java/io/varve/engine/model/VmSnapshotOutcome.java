@@ -11,6 +11,7 @@ import java.util.List;
 /// @param reached what the guest finds in it
 /// @param pause how long the guest stood, as far as its program tells
 /// @param troubles what failed and left the snapshot as it is, a sentence each
+/// @param excluded the disks in `left`, with their sources
 public record VmSnapshotOutcome(
     String vm,
     String name,
@@ -18,4 +19,16 @@ public record VmSnapshotOutcome(
     List<String> left,
     Consistency reached,
     Duration pause,
-    List<String> troubles) {}
+    List<String> troubles,
+    List<ExcludedDisk> excluded) {
+  public VmSnapshotOutcome(
+      String vm,
+      String name,
+      List<SnapshotView> disks,
+      List<String> left,
+      Consistency reached,
+      Duration pause,
+      List<String> troubles) {
+    this(vm, name, disks, left, reached, pause, troubles, List.of());
+  }
+}

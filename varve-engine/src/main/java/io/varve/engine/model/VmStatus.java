@@ -10,5 +10,7 @@ public enum VmStatus {
   WAITING,
   OFF,
   /// It does not answer, or nothing runs at its address.
-  UNREACHABLE
+  UNREACHABLE,
+  /// It is not running, and its next start restores saved memory (`virsh managedsave`).
+  SAVED
 }

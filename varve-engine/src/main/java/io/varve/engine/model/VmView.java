@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 ///   others
 /// @param problem why it cannot be reached, or which change of it is not finished; null for none
 /// @param cure what the user can do about that; null where there is nothing to do
+/// @param excluded its disks that snapshots and reverts of the VM leave out
 public record VmView(
     String name,
     String address,
@@ -21,12 +22,29 @@ public record VmView(
     List<VmDiskView> disks,
     List<VmSnapshotView> snapshots,
     @Nullable String problem,
-    @Nullable String cure) {
+    @Nullable String cure,
+    List<ExcludedDisk> excluded) {
+  public VmView(
+      String name,
+      String address,
+      VmStatus status,
+      @Nullable String program,
+      List<VmDiskView> disks,
+      List<VmSnapshotView> snapshots,
+      @Nullable String problem,
+      @Nullable String cure) {
+    this(name, address, status, program, disks, snapshots, problem, cure, List.of());
+  }
+
   public VmView withStatus(VmStatus other) {
-    return new VmView(name, address, other, program, disks, snapshots, problem, cure);
+    return new VmView(name, address, other, program, disks, snapshots, problem, cure, excluded);
   }
 
   public VmView withProblem(String sentence) {
-    return new VmView(name, address, status, program, disks, snapshots, sentence, null);
+    return new VmView(name, address, status, program, disks, snapshots, sentence, null, excluded);
+  }
+
+  public VmView withExcluded(List<ExcludedDisk> others) {
+    return new VmView(name, address, status, program, disks, snapshots, problem, cure, others);
   }
 }

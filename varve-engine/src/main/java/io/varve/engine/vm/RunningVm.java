@@ -82,7 +82,7 @@ public interface RunningVm extends AutoCloseable {
   /// differ from [#disks()].
   default List<DiskReference> references() throws VmException {
     return state() == VmState.OFF
-        ? disks().stream().map(disk -> new DiskReference(disk, false, false)).toList()
+        ? disks().stream().map(disk -> new DiskReference(disk, false, List.of())).toList()
         : List.of();
   }
 

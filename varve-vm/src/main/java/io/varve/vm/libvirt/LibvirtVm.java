@@ -22,6 +22,7 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -91,11 +92,8 @@ final class LibvirtVm implements RunningVm {
   private static List<DiskReference> references(Definition definition, boolean saved) {
     List<DiskReference> references = new ArrayList<>();
     for (DefinedDisk disk : definition.disks()) {
-      boolean chain =
-          Xml.child(disk.element(), "backingStore")
-              .filter(below -> below.hasAttribute("type"))
-              .isPresent();
-      local(disk).ifPresent(file -> references.add(new DiskReference(file, saved, chain)));
+      List<Path> backing = disk.chain().stream().skip(1).toList();
+      local(disk).ifPresent(file -> references.add(new DiskReference(file, saved, backing)));
     }
     return references;
   }
@@ -259,8 +257,9 @@ final class LibvirtVm implements RunningVm {
   @Override
   public void moved(List<NewLayer> layers) throws VmException {
     answer(() -> {
+      Definition before = domain.ofGuest();
       new SavedDefinition(domain).follow(layers);
-      new StoredDefinition(domain).follow(layers, domain.now());
+      new StoredDefinition(domain).follow(layers, before);
       return true;
     });
   }

@@ -42,6 +42,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -85,6 +86,9 @@ public final class ApplyStream {
     Resolver.Found found = find(header);
     if (found == null) {
       return makeDisk(stream, origin);
+    }
+    if (!spec.stay() || !found.site().virtual()) {
+      parts.definitions().requireNotSaved(List.of(found));
     }
     if (!found.site().virtual()) {
       return applyInside(stream, origin);

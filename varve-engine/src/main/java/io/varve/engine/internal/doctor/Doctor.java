@@ -110,6 +110,7 @@ public final class Doctor {
         "rescan the pool: the catalog is rebuilt from the files, which count",
         () -> new Rescan(parts).runAll(site));
     depth();
+    new VmDoctor(parts, site, found).run();
     return new DoctorReport(site.row().name(), layers, List.copyOf(found.all()));
   }
 

@@ -162,6 +162,7 @@ public final class JobRunner {
     try {
       site.requirePresent();
       run.requireNoWaitingClient();
+      refresh.prepare(site, row.family());
       kind.run(run);
       refresh.merged(site, row.family());
       return end(run, JobState.DONE, null);

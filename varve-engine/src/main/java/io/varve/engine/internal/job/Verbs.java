@@ -117,8 +117,10 @@ public final class Verbs {
 
   /// @throws io.varve.engine.BusyException if a VM waits for Varve's own server to come back with
   ///   one of these disks
+  /// @throws io.varve.engine.RefusedException if a VM with a managed save has one of them
   public void requireNoGuest(List<Resolver.Found> disks) throws IOException {
     waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
+    definitions.requireNotSaved(disks);
   }
 
   /// See [WaitingClients#requireNone].

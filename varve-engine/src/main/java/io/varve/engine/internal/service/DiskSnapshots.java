@@ -11,6 +11,7 @@ import io.varve.image.ImageInUseException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
 
 /// Takes storage snapshots of a disk: one at rest, or one that a known VM has open. Under the lock
 /// of the disk's family.
@@ -49,6 +50,7 @@ final class DiskSnapshots {
   }
 
   private void take(Resolver.Found found, String name, boolean automatic) throws IOException {
+    parts.definitions().requireReachable(List.of(found));
     try {
       parts.takeSnapshot().take(found, name, automatic);
     } catch (ImageInUseException e) {

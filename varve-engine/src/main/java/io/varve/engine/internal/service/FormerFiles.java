@@ -9,6 +9,7 @@ import io.varve.engine.internal.verb.ReturnFiles;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +74,7 @@ final class FormerFiles {
   List<VmFile> places(String vm, KeptState state) throws IOException {
     try (Runner runner = parts.runners().connectGuest(vm)) {
       return runner.vm().files();
-    } catch (IOException | RuntimeException _) {
+    } catch (VmGoneException _) {
       List<VmFile> places = new ArrayList<>();
       for (VmFile kept : state.files()) {
         parts

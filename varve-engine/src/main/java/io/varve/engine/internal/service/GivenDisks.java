@@ -8,7 +8,6 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
@@ -116,8 +115,7 @@ final class GivenDisks {
     if (entry == null) {
       return connectDomain(vm);
     }
-    GuestAddress served = GuestAddress.parse(entry.address());
-    return Runners.connect(new VmBook.Entry(vm, served == null ? entry.address() : served.guest()));
+    return parts.runners().connectGuest(vm);
   }
 
   /// A name that is not in the list may be a domain of libvirt, or a typing error.

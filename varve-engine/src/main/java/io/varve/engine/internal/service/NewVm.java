@@ -11,6 +11,7 @@ import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.time.Duration;
@@ -71,8 +72,8 @@ final class NewVm {
   /// Two VMs never write to one file at a time: a VM that has a disk of this one is this one.
   private void requireOther(VmBook.Entry vm, List<VmDisk> disks) throws IOException {
     for (VmBook.Entry known : parts.runners().book().all()) {
-      if (!known.name().equals(vm.name())
-          && (known.address().equals(vm.address()) || hasAny(known, disks))) {
+      if (!known.name().equals(vm.name()) && (hasAddress(known, vm) || hasAny(known, disks))) {
+
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS,
             "VM '%s' is known already, as '%s'".formatted(vm.name(), known.name()),
@@ -81,18 +82,37 @@ final class NewVm {
     }
   }
 
-  private static boolean hasAny(VmBook.Entry known, List<VmDisk> disks) {
+  /// A domain is compared by its UUID: the recorded name may belong to another domain by now.
+  private boolean hasAddress(VmBook.Entry known, VmBook.Entry vm) throws IOException {
+    if (known.hasDefinition() && vm.hasDefinition()) {
+      try (Runner old = parts.runners().connectGuest(known.name());
+          Runner added = Runners.connect(new VmBook.Entry(vm.name(), vm.guestAddress()))) {
+        VmIdentity identity = added.vm().identity();
+        return identity != null
+            && parts
+                .runners()
+                .registered(vm.guestAddress(), identity)
+                .filter(same -> same.name().equals(old.name()))
+                .isPresent();
+      } catch (VmException _) {
+        // Only the addresses can be compared.
+      }
+    }
+    return known.address().equals(vm.address());
+  }
+
+  private boolean hasAny(VmBook.Entry known, List<VmDisk> disks) throws IOException {
     if (disks.isEmpty()) {
       return false;
     }
-    try (Runner runner = Runners.connect(known)) {
+    try (Runner runner = parts.runners().connect(known.name())) {
       for (VmDisk disk : disks) {
         if (runner.vm().state() != VmState.OFF && Runners.disk(runner, disk.file()).isPresent()) {
           return true;
         }
       }
-    } catch (IOException | RuntimeException _) {
-      // It does not run, or does not tell.
+    } catch (VmException _) {
+      // The new VM has just answered, so this is not the same one.
     }
     return false;
   }

@@ -10,6 +10,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -69,20 +71,26 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
     return new StateLine(beneath, here);
   }
 
-  /// The newest state that all disks stand on.
+  /// The nearest snapshot of a VM that is an ancestor on every disk that is part of it.
   ///
-  /// @param states the names that all disks have
-  /// @param above the state that is looked beneath, or null for what the disks are now
+  /// @param disks by address
+  /// @param excluded for each snapshot of the VM, the disks that are not part of it
+  /// @param above the snapshot whose ancestor is wanted, or null for the current state
   static @Nullable String common(
-      List<StateLine> disks, Set<String> states, @Nullable String above) {
-    List<String> first = disks.getFirst().all(above);
-    List<Set<String>> others = new ArrayList<>();
-    for (StateLine disk : disks.subList(1, disks.size())) {
-      others.add(new HashSet<>(disk.all(above)));
+      Map<String, StateLine> disks, Map<String, List<String>> excluded, @Nullable String above) {
+    Map<String, Set<String>> ancestors = new LinkedHashMap<>();
+    disks.forEach((disk, line) -> ancestors.put(disk, new LinkedHashSet<>(line.all(above))));
+    if (above != null) {
+      excluded.getOrDefault(above, List.of()).forEach(ancestors::remove);
     }
-    return first.stream()
-        .filter(states::contains)
-        .filter(name -> others.stream().allMatch(each -> each.contains(name)))
+    return ancestors.values().stream()
+        .flatMap(Set::stream)
+        .filter(excluded::containsKey)
+        .filter(name ->
+            ancestors.entrySet().stream()
+                .allMatch(disk ->
+                    disk.getValue().contains(name)
+                        || excluded.getOrDefault(name, List.of()).contains(disk.getKey())))
         .findFirst()
         .orElse(null);
   }

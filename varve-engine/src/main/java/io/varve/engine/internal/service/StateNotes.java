@@ -15,6 +15,7 @@ import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,24 +35,29 @@ final class StateNotes {
   }
 
   /// Of a VM that is off. Returns what could not be kept, a sentence each.
-  List<String> ofOff(String vm, List<Resolver.Found> disks, String snapshot) {
+  List<String> ofOff(String vm, List<Resolver.Found> disks, String snapshot, Consistency reached) {
     try (Runner runner = reach(vm)) {
-      return note(vm, disks, snapshot, runner == null ? null : runner.vm(), Consistency.OFF);
+      return note(vm, disks, snapshot, runner == null ? null : runner.vm(), reached);
+    } catch (IOException e) {
+      return List.of("Only the disks were saved: " + e.getMessage() + ".");
     }
   }
 
   /// Null where nothing tells of the VM, as of one of plain QEMU that is off.
-  private @Nullable Runner reach(String vm) {
+  private @Nullable Runner reach(String vm) throws IOException {
     Runner runner = null;
     try {
       runner = parts.runners().connectGuest(vm);
       parts.runners().book().sawFiles(vm, runner.vm().files());
       return runner;
-    } catch (IOException | RuntimeException _) {
+    } catch (IOException | RuntimeException e) {
       if (runner != null) {
         runner.close();
       }
-      return null;
+      if (e instanceof VmGoneException) {
+        return null;
+      }
+      throw e;
     }
   }
 

@@ -47,9 +47,12 @@ final class UpkeepImpl implements Upkeep {
       if (plan.files().size() > plan.disks().size()) {
         Policy.require(parts.context(), site, Verb.STORAGE_SNAPSHOT);
       }
+      AdoptReport planned = plan.report(site, scan.notes(), false);
+      // With a copy, VMs keep the original files.
+      AdoptedVms vms = spec.copy() ? null : new AdoptedVms(parts, planned);
       if (spec.dryRun()) {
         parts.context().write(tx -> AdoptDisks.requireFree(tx, site, plan));
-        return plan.report(site, scan.notes(), false);
+        return vms == null ? planned : vms.follow(planned);
       }
       parts
           .verbs()
@@ -60,7 +63,8 @@ final class UpkeepImpl implements Upkeep {
                 parts.adopt().adopt(site, plan);
                 return true;
               });
-      return plan.report(site, scan.notes(), true);
+      AdoptReport done = plan.report(site, scan.notes(), true);
+      return vms == null ? done : vms.follow(done);
     });
   }
 

@@ -13,11 +13,13 @@ import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LiveDisk;
+import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
@@ -167,6 +169,7 @@ final class VmDeletes {
       ofDisks.requireDeletable(disk, true);
       ofDisks.requireGrace(disk, spec.grace());
     }
+    parts.verbs().requireNoGuest(own);
     if (spec.undefine()) {
       undefine(vm, false);
     }
@@ -219,6 +222,10 @@ final class VmDeletes {
       if (runner.vm().state() != VmState.OFF) {
         throw new RefusedException(
             ProblemCode.VM_RUNS, "VM '" + entry.name() + "' runs", "Shut it down first.");
+      }
+      ManagedSave saved = runner.vm().managedSave();
+      if (saved != null) {
+        throw Definitions.refusal(entry.name(), saved, "the contents of its disks");
       }
       for (VmDisk disk : runner.vm().disks()) {
         Resolver.Found found = disk.writable() ? disks.disk(disk) : null;

@@ -16,8 +16,12 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -31,8 +35,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The disks of a VM that lie in pools: asked of the VM, or as it had them last where it is off and
@@ -42,24 +48,58 @@ final class VmDisks {
   private final OwnFiles files;
   private final ServedGuests guests;
 
-  /// @param others devices that can be written, and are no files of a pool
-  record Own(VmState state, List<DiskAddress> disks, List<String> others) {
+  /// What an operation on a VM works with.
+  ///
+  /// @param excluded writable disks that it leaves out
+  record Own(
+      VmState state,
+      List<DiskAddress> disks,
+      List<ExcludedDisk> excluded,
+      @Nullable ManagedSave saved) {
+    Own {
+      excluded = excluded.stream().filter(ExcludedDisk::writable).toList();
+    }
+
+    Own(VmState state, List<DiskAddress> disks, List<ExcludedDisk> excluded) {
+      this(state, disks, excluded, null);
+    }
+
     boolean runs() {
       return state != VmState.OFF;
     }
 
-    /// A guest that gets its old memory back, and a disk as that is now, ruins the disk.
+    /// The devices of [#excluded].
+    List<String> others() {
+      return excluded.stream().map(ExcludedDisk::device).toList();
+    }
+
+    /// What a snapshot without the guest's help contains.
+    Consistency atRest() {
+      return saved == null ? Consistency.OFF : Consistency.CRASH;
+    }
+
+    void requireNotSaved(String vm) {
+      if (saved != null) {
+        throw Definitions.refusal(vm, saved, "the contents of its disks");
+      }
+    }
+
+    /// A guest that resumes with old memory corrupts a disk that was not reverted with it.
     ///
     /// @param cure what the caller can do instead
     void requireForMemory(String vm, String cure) {
-      if (!others.isEmpty()) {
+      if (!excluded.isEmpty()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
-            "VM '%s' writes to disks that are no files of a pool (%s), which could not go back with its memory"
-                .formatted(vm, String.join(", ", others)),
+            "VM '%s' writes to disks that cannot be reverted with its memory: %s"
+                .formatted(vm, labels(excluded)),
             cure);
       }
     }
+  }
+
+  private static String labels(List<ExcludedDisk> disks) {
+    return disks.stream().map(ExcludedDisk::label).collect(Collectors.joining(", "));
   }
 
   VmDisks(Parts parts) {
@@ -183,50 +223,51 @@ final class VmDisks {
 
   private Own now(VmBook.Entry entry) throws IOException {
     String vm = entry.name();
-    List<DiskAddress> disks = new ArrayList<>();
-    List<String> others = new ArrayList<>();
-    List<Path> outside = new ArrayList<>();
-    VmState state = VmState.OFF;
-    VmBook.Entry through = null;
     ServedGuests.keep(entry);
+    VmInventory inventory;
     try (Runner runner = parts.runners().connect(vm)) {
-      state = runner.vm().state();
-      for (VmDisk disk : runner.vm().disks()) {
-        Resolver.Found found = files.disk(disk.file());
-        if (found != null) {
-          disks.add(DiskAddress.parse(found.address()));
-        } else if (disk.writable()) {
-          requireOutside(vm, disk);
-          others.add(disk.device());
-          outside.add(disk.file());
-        }
-      }
-      List<ServedDisk> served = guests.served(runner.vm());
-      if (disks.isEmpty() && !served.isEmpty()) {
-        through = guests.throughServer(entry, served);
-      } else {
-        served.forEach(disk -> others.add(disk.device()));
-        parts.runners().book().saw(vm, disks.stream().map(DiskAddress::toString).toList());
-      }
+      inventory = VmInventory.of(parts, runner);
     } catch (VmGoneException e) {
-      VmBook.Entry known = guests.asDefined(entry);
-      if (!known.address().equals(entry.address())) {
-        return now(known);
-      }
-      if (known.lastSeen().isEmpty()) {
-        throw e;
-      }
-      for (VmBook.Seen disk : known.lastSeen()) {
-        disks.add(DiskAddress.parse(had(vm, disk).address()));
+      return ofGone(parts.runners().book().require(vm), e);
+    }
+    List<Path> outside = new ArrayList<>();
+    for (VmInventory.Local disk : inventory.local()) {
+      if (disk.found() == null && disk.device().writable()) {
+        requireOutside(vm, disk.device());
+        outside.add(disk.device().file());
       }
     }
-    if (through != null) {
-      return now(through);
+    List<String> disks = inventory.inPools().stream().map(Resolver.Found::address).toList();
+    if (disks.isEmpty() && !inventory.served().isEmpty()) {
+      return now(guests.throughServer(parts.runners().book().require(vm), inventory.served()));
     }
+    parts.runners().book().saw(vm, disks);
     if (disks.isEmpty()) {
-      throw noneInPools(vm, outside);
+      throw noneInPools(vm, outside, inventory.excluded());
     }
-    return new Own(state, disks, others);
+    List<ExcludedDisk> excluded = new ArrayList<>(inventory.excluded());
+    excluded.addAll(VmInventory.besideServer(parts, entry).excluded());
+    return new Own(
+        inventory.state(),
+        disks.stream().map(DiskAddress::parse).toList(),
+        excluded,
+        inventory.saved());
+  }
+
+  private Own ofGone(VmBook.Entry entry, VmGoneException gone) throws IOException {
+    VmBook.Entry known = guests.asDefined(entry);
+    if (!known.address().equals(entry.address())) {
+      return now(known);
+    }
+    if (known.lastSeen().isEmpty()) {
+      throw gone;
+    }
+    List<DiskAddress> disks =
+        known.lastSeen().stream()
+            .map(disk -> DiskAddress.parse(had(entry.name(), disk).address()))
+            .toList();
+    VmInventory.BesideServer guest = VmInventory.besideServer(parts, known);
+    return new Own(VmState.OFF, disks, guest.excluded(), guest.saved());
   }
 
   List<Resolver.Found> found(Own own) {
@@ -235,12 +276,21 @@ final class VmDisks {
 
   /// @param outside files of its disks, as far as they are known
   static RefusedException noneInPools(String vm, List<Path> outside) {
+    return noneInPools(vm, outside, List.of());
+  }
+
+  private static RefusedException noneInPools(
+      String vm, List<Path> outside, List<ExcludedDisk> excluded) {
+    Optional<Path> image = outside.stream().filter(Files::isRegularFile).findFirst();
     return new RefusedException(
         ProblemCode.NOT_ALLOWED_HERE,
-        "VM '" + vm + "' has no disk that lies in a pool",
-        outside.stream().anyMatch(Files::isRegularFile)
+        "VM '"
+            + vm
+            + "' has no disk in a pool"
+            + (excluded.isEmpty() ? "" : ": " + labels(excluded)),
+        image.isPresent()
             ? "Shut it down, and take its image into a pool: varve disk adopt POOL/%s %s"
-                .formatted(vm, ShellWord.of(outside.getFirst()))
+                .formatted(vm, ShellWord.of(image.get()))
             : "Take its images into a pool: varve disk adopt or varve disk import. A VM that has"
                 + " its disks from varve serve is known by them: varve vm add NAME"
                 + " serve:SOCKET#POOL/DISK.");

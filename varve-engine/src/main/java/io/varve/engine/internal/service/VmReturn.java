@@ -107,17 +107,32 @@ final class VmReturn {
   /// Lets a VM go on from the memory of the snapshot that its disks stand on.
   void goOn(String vm, List<Resolver.Found> disks) throws IOException {
     String snapshot = null;
+    VmSnapshots.Coverage coverage = null;
     for (Resolver.Found disk : disks) {
       String own = unchangedSince(disk);
-      if (own == null || (snapshot != null && !snapshot.equals(own))) {
+      if (snapshot == null && own != null) {
+        snapshot = own;
+        coverage =
+            snapshots.state(disks, own).isPresent() ? snapshots.coverage(vm, disks, own) : null;
+      }
+    }
+    if (coverage != null && !(coverage.excluded().isEmpty() && coverage.detached().isEmpty())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has gained or lost disks since @%s, so its memory cannot be restored"
+              .formatted(vm, snapshot),
+          "Give the VM the disks that it had then, or start it normally.");
+    }
+    for (Resolver.Found disk : disks) {
+      if (snapshot == null || !snapshot.equals(unchangedSince(disk))) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "the disks of VM '" + vm + "' are not what they were at one snapshot",
             "Go back first: varve vm revert " + vm + "@SNAPSHOT.");
       }
-      snapshot = own;
     }
-    KeptState state = snapshots.state(disks, String.valueOf(snapshot)).orElse(null);
+    KeptState state = coverage == null ? null : coverage.state();
+
     Path memory = state == null ? null : state.memory();
     if (state == null || memory == null) {
       throw new RefusedException(

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
@@ -26,8 +27,10 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -47,32 +50,37 @@ final class VmSnapshots {
     this.states = new VmStates(parts.context());
   }
 
-  /// Names that all disks have, and states of which some disks have lost theirs; by time.
+  /// The VM's snapshots by time: names that all disks have, snapshots of the VM that some current
+  /// disks are not part of, and those of which a disk has lost its part.
   List<VmSnapshotView> of(List<Resolver.Found> disks) throws IOException {
     if (disks.isEmpty()) {
       return List.of();
     }
-    List<Map<String, Named>> own = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
-      own.add(named(disk));
-    }
-    Map<Set<UUID>, KeptState> known = new HashMap<>();
-    for (KeptState state : states.all()) {
-      known.put(members(state), state);
-    }
+    List<Map<String, Named>> own = named(disks);
+    Map<UUID, KeptState> byMember = byMember();
+    Map<String, Named> names = new LinkedHashMap<>();
+    own.forEach(each -> each.forEach(names::putIfAbsent));
+    Set<KeptState> shown = new HashSet<>();
     List<VmSnapshotView> views = new ArrayList<>();
-    for (Named first : own.getFirst().values()) {
-      if (own.stream().allMatch(each -> each.containsKey(first.name))) {
-        KeptState state = known.remove(ids(own, first.name));
+    for (Named named : names.values()) {
+      Coverage coverage = coverage(disks, own, byMember, named.name);
+      KeptState state = coverage == null ? null : coverage.state;
+      if (coverage != null && state == null) {
+        views.add(plain(disks, named));
+      } else if (coverage != null && state != null) {
+        shown.add(state);
         views.add(
-            state == null
-                ? plain(disks, first)
-                : view(state, first.name, null, memoryInside(disks, first.name)));
+            view(state, named.name, null, memoryInside(coverage.disks, named.name))
+                .withDisks(
+                    coverage.excluded.stream().map(Resolver.Found::address).toList(),
+                    coverage.detached));
       }
     }
     views = inTree(disks, views);
-    for (KeptState state : known.values()) {
-      String lost = lost(state, disks, own);
+    Set<UUID> there = new HashSet<>();
+    own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
+    for (KeptState state : new LinkedHashSet<>(byMember.values())) {
+      String lost = shown.contains(state) ? null : lost(state, there);
       if (lost != null) {
         views.add(view(state, state.record().name(), lost, 0));
       }
@@ -81,16 +89,109 @@ final class VmSnapshots {
     return views;
   }
 
+  /// How a snapshot relates to the disks that the VM has now.
+  ///
+  /// @param disks those that are part of it
+  /// @param excluded those that are not, such as disks added since
+  /// @param detached disks that are part of it, and that the VM no longer has
+  record Coverage(
+      @Nullable KeptState state,
+      List<Resolver.Found> disks,
+      List<Resolver.Found> excluded,
+      List<String> detached) {}
+
+  /// @throws NotFoundException if the VM has no such snapshot
+  Coverage coverage(String vm, List<Resolver.Found> disks, String name) throws IOException {
+    List<Map<String, Named>> own = named(disks);
+    Coverage coverage = coverage(disks, own, byMember(), name);
+    if (coverage != null) {
+      return coverage;
+    }
+    List<String> with = new ArrayList<>();
+    List<String> without = new ArrayList<>();
+    for (int i = 0; i < disks.size(); i++) {
+      (own.get(i).containsKey(name) ? with : without).add(disks.get(i).address());
+    }
+    throw new NotFoundException(
+        ProblemCode.SNAPSHOT_NOT_FOUND,
+        with.isEmpty()
+            ? "VM '%s' has no snapshot '%s'".formatted(vm, name)
+            : "VM '%s' has no snapshot '%s' on %s".formatted(vm, name, String.join(", ", without)),
+        with.isEmpty()
+            ? "List its snapshots: varve vm show " + vm
+            : "Shut the VM down and revert the other disks one by one: varve snapshot revert %s@%s"
+                .formatted(with.getFirst(), name));
+  }
+
+  /// Null if some disks lack the snapshot, and no record shows that it was taken without them.
+  private @Nullable Coverage coverage(
+      List<Resolver.Found> disks,
+      List<Map<String, Named>> own,
+      Map<UUID, KeptState> byMember,
+      String name)
+      throws IOException {
+    Set<UUID> ids = ids(own, name);
+    Set<UUID> current = disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
+    boolean everywhere = own.stream().allMatch(each -> each.containsKey(name));
+    KeptState state =
+        ids.stream().map(byMember::get).filter(Objects::nonNull).findFirst().orElse(null);
+    boolean matches = state != null && members(state).containsAll(ids);
+    List<String> detached = new ArrayList<>();
+    for (StateRecord.Member member :
+        state == null ? List.<StateRecord.Member>of() : state.record().disks()) {
+      if (!ids.contains(member.snapshot())) {
+        // The VM has the disk, so its snapshot was deleted or renamed.
+        matches &= !current.contains(member.disk());
+        detached.add(nameOf(member));
+      }
+    }
+    if (state == null || !matches || (!everywhere && !isOfWholeVm(state))) {
+      return everywhere ? new Coverage(null, disks, List.of(), List.of()) : null;
+    }
+    List<Resolver.Found> with = new ArrayList<>();
+    List<Resolver.Found> without = new ArrayList<>();
+    for (int i = 0; i < disks.size(); i++) {
+      (own.get(i).containsKey(name) ? with : without).add(disks.get(i));
+    }
+    return new Coverage(state, with, without, detached);
+  }
+
+  /// A snapshot of one disk of a running VM has a record too, but without a definition.
+  private static boolean isOfWholeVm(KeptState state) throws IOException {
+    return state.record().disks().size() > 1
+        || state.record().program() == null
+        || state.definition() != null;
+  }
+
+  private Map<UUID, KeptState> byMember() throws IOException {
+    Map<UUID, KeptState> byMember = new LinkedHashMap<>();
+    for (KeptState state : states.all()) {
+      members(state).forEach(member -> byMember.put(member, state));
+    }
+    return byMember;
+  }
+
+  private List<Map<String, Named>> named(List<Resolver.Found> disks) throws IOException {
+    List<Map<String, Named>> own = new ArrayList<>();
+    for (Resolver.Found disk : disks) {
+      own.add(named(disk));
+    }
+    return own;
+  }
+
+  /// A snapshot's place in the tree is decided by the disks that are part of it.
   private List<VmSnapshotView> inTree(List<Resolver.Found> disks, List<VmSnapshotView> views)
       throws IOException {
-    List<StateLine> lines = new ArrayList<>();
+    Map<String, StateLine> lines = new LinkedHashMap<>();
     for (Resolver.Found disk : disks) {
-      lines.add(StateLine.of(parts, disk));
+      lines.put(disk.address(), StateLine.of(parts, disk));
     }
-    Set<String> names = views.stream().map(VmSnapshotView::name).collect(Collectors.toSet());
-    String here = StateLine.common(lines, names, null);
+    Map<String, List<String>> excluded = new HashMap<>();
+    views.forEach(view -> excluded.put(view.name(), view.excluded()));
+    String here = StateLine.common(lines, excluded, null);
     return views.stream()
-        .map(view -> view.on(StateLine.common(lines, names, view.name()), view.name().equals(here)))
+        .map(view ->
+            view.on(StateLine.common(lines, excluded, view.name()), view.name().equals(here)))
         .collect(Collectors.toCollection(ArrayList::new));
   }
 
@@ -134,39 +235,18 @@ final class VmSnapshots {
         .collect(Collectors.toSet());
   }
 
-  /// Tells which snapshots of a state are gone, or which of its disks the VM does not have now;
-  /// null if it is a state of other disks, or of one.
-  private @Nullable String lost(
-      KeptState state, List<Resolver.Found> disks, List<Map<String, Named>> own) {
-    Set<UUID> there = new HashSet<>();
-    own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
-    if (state.record().disks().stream().noneMatch(member -> there.contains(member.snapshot()))) {
-      return null;
-    }
-    Set<UUID> has = disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
-    List<String> without = new ArrayList<>();
-    List<String> elsewhere = new ArrayList<>();
-    for (StateRecord.Member member : state.record().disks()) {
-      if (there.contains(member.snapshot())) {
-        continue;
-      }
-      if (!has.contains(member.disk()) && isThere(member)) {
-        elsewhere.add(nameOf(member));
-      } else {
-        without.add(nameOf(member));
-      }
-    }
-    if (!without.isEmpty()) {
-      return "no snapshot is left of " + String.join(", ", without);
-    }
-    return elsewhere.isEmpty()
-        ? null
-        : "the VM does not have all of its disks now: " + String.join(", ", elsewhere);
-  }
+  /// Names the disks that have lost their part of a state; null if it is a state of other disks, or
+  /// complete.
+  private @Nullable String lost(KeptState state, Set<UUID> there) {
 
-  private boolean isThere(StateRecord.Member member) {
-    return parts.context().read(tx -> tx.snapshots(member.disk())).stream()
-        .anyMatch(row -> row.id().equals(member.snapshot()));
+    List<String> without =
+        state.record().disks().stream()
+            .filter(member -> !there.contains(member.snapshot()))
+            .map(this::nameOf)
+            .toList();
+    return without.isEmpty() || without.size() == state.record().disks().size()
+        ? null
+        : "no snapshot is left of " + String.join(", ", without);
   }
 
   /// Its disk, or the device where that was deleted.
@@ -225,12 +305,8 @@ final class VmSnapshots {
 
   /// What is kept beside the disks of a snapshot that all of them have.
   Optional<KeptState> state(List<Resolver.Found> disks, String name) throws IOException {
-    List<Map<String, Named>> own = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
-      own.add(named(disk));
-    }
-    Set<UUID> ids = ids(own, name);
-    return states.all().stream().filter(state -> members(state).equals(ids)).findFirst();
+    return Optional.ofNullable(coverage(disks, named(disks), byMember(), name))
+        .map(Coverage::state);
   }
 
   /// What is noted of the snapshot of one disk.

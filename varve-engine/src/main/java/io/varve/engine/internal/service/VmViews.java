@@ -12,7 +12,7 @@ import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Makes views of VMs. One that cannot be reached has a view all the same.
 final class VmViews {
@@ -33,29 +34,54 @@ final class VmViews {
     this.snapshots = snapshots;
   }
 
-  VmView view(VmBook.Entry entry) throws IOException {
-    try (Runner runner = parts.runners().connect(entry.name())) {
-      List<VmDiskView> views = new ArrayList<>();
-      List<Resolver.Found> own = new ArrayList<>();
-      for (VmDisk disk : runner.vm().disks()) {
-        Resolver.Found found = disks.disk(disk);
-        views.add(
-            new VmDiskView(disk.device(), disk.file(), found == null ? null : found.address()));
-        if (found != null) {
-          own.add(found);
-        }
+  VmView view(VmBook.Entry known) throws IOException {
+    String name = known.name();
+    VmView view;
+    try (Runner runner = parts.runners().connect(name)) {
+      VmInventory inventory = VmInventory.of(parts, runner);
+      // Connecting records the new address of a renamed VM.
+      VmBook.Entry entry = parts.runners().book().require(name);
+      if (entry.hasDefinition() && entry.address().equals(entry.guestAddress())) {
+        inventory.record(parts, name);
       }
-      return new VmView(
-          entry.name(),
-          entry.address(),
-          VmStatus.valueOf(runner.vm().state().name()),
-          runner.vm().program(),
-          views,
-          snapshots.of(own),
-          Call.unfinished(entry.name()),
-          Call.cure(entry.name()));
+      view =
+          new VmView(
+              name,
+              entry.address(),
+              inventory.saved() == null
+                  ? VmStatus.valueOf(inventory.state().name())
+                  : VmStatus.SAVED,
+              runner.vm().program(),
+              inventory.local().stream().map(VmViews::view).toList(),
+              snapshots.of(inventory.inPools()),
+              Call.unfinished(name),
+              Call.cure(name),
+              inventory.excluded());
     } catch (IOException | RuntimeException e) {
-      return unreachable(entry, Problems.of(e), e instanceof VmGoneException);
+      view =
+          unreachable(
+              parts.runners().book().find(name).orElse(known),
+              Problems.of(e),
+              e instanceof VmGoneException);
+    }
+    return view.status() == VmStatus.UNREACHABLE ? view : withGuest(view, known);
+  }
+
+  private static VmDiskView view(VmInventory.Local disk) {
+    Resolver.Found found = disk.found();
+    return new VmDiskView(
+        disk.device().device(), disk.device().file(), found == null ? null : found.address());
+  }
+
+  private VmView withGuest(VmView view, VmBook.Entry entry) throws IOException {
+    try {
+      VmInventory.BesideServer guest = VmInventory.besideServer(parts, entry);
+      VmView all =
+          view.withExcluded(
+              Stream.concat(view.excluded().stream(), guest.excluded().stream()).toList());
+      return guest.saved() == null ? all : all.withStatus(VmStatus.SAVED);
+    } catch (VmException e) {
+      return view.withProblem("its other disks are unknown: " + e.getMessage());
     }
   }
 

@@ -17,12 +17,14 @@ import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LiveDisk;
+import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
@@ -34,6 +36,7 @@ import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
@@ -155,6 +158,15 @@ final class VmsImpl implements Vms {
                   name, spec.memory() ? "all disks to save its memory" : "at least one disk"),
           "Exclude fewer disks.");
     }
+    ManagedSave saved = own.saved();
+    if (saved != null && (spec.memory() || spec.quiesce())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has a managed save, and %s needs a running guest"
+              .formatted(name, spec.memory() ? "--memory" : "--quiesce"),
+          "Omit the option for a crash-consistent snapshot, or start the VM: "
+              + saved.startCommand());
+    }
     if (!own.runs() && spec.quiesce()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -186,7 +198,7 @@ final class VmsImpl implements Vms {
               SwitchOutcome outcome =
                   own.runs()
                       ? takeLive(name, found, snapshot, spec)
-                      : takeAtRest(name, found, snapshot);
+                      : takeAtRest(name, found, snapshot, own.atRest());
               return outcome(name, found, snapshot, own, outcome);
             });
   }
@@ -208,10 +220,11 @@ final class VmsImpl implements Vms {
     return live;
   }
 
-  private SwitchOutcome takeAtRest(String name, List<Resolver.Found> found, String snapshot)
+  private SwitchOutcome takeAtRest(
+      String name, List<Resolver.Found> found, String snapshot, Consistency reached)
       throws IOException {
     parts.takeSnapshot().takeAll(found, snapshot);
-    List<String> troubles = new StateNotes(parts).ofOff(name, found, snapshot);
+    List<String> troubles = new StateNotes(parts).ofOff(name, found, snapshot, reached);
     return new SwitchOutcome(0, false, Duration.ZERO, troubles);
   }
 
@@ -228,9 +241,16 @@ final class VmsImpl implements Vms {
                 disk -> parts.resolver().again(disk.disk().id(), DiskAddress.parse(disk.address())))
             .toList();
     List<SnapshotView> views = parts.snapshotViews().show(now, snapshot);
-    Consistency reached = own.runs() ? StateInTheMaking.reached(outcome) : Consistency.OFF;
+    Consistency reached = own.runs() ? StateInTheMaking.reached(outcome) : own.atRest();
     return new VmSnapshotOutcome(
-        name, snapshot, views, own.others(), reached, outcome.pause(), outcome.troubles());
+        name,
+        snapshot,
+        views,
+        own.others(),
+        reached,
+        outcome.pause(),
+        outcome.troubles(),
+        own.excluded());
   }
 
   @Override
@@ -240,10 +260,14 @@ final class VmsImpl implements Vms {
       Names.check("snapshot", keepAs);
     }
     return Problems.guard(() -> {
-      VmDisks.Own own = disks.of(name);
-      boolean inside = VmsInside.isFor(name, disks.found(own));
+      VmDisks.Own all = disks.of(name);
+      // First, since a VM need not be shut down for a snapshot that does not exist.
+      VmsInside.isFor(name, disks.found(all));
+      VmSnapshots.Coverage coverage = snapshots.coverage(name, disks.found(all), snapshot);
+      all.requireNotSaved(name);
+      VmDisks.Own own = covered(all, coverage);
+      boolean inside = VmsInside.isFor(name, coverage.disks());
       if (!inside) {
-        // First, since a VM need not be shut down for a state that there is not.
         for (Resolver.Found disk : disks.found(own)) {
           parts
               .resolver()
@@ -264,15 +288,40 @@ final class VmsImpl implements Vms {
                 + snapshot
                 + " NEW.");
       }
+      if (own.runs()
+          && !coverage.excluded().isEmpty()
+          && OwnServer.is(runners().book().require(name).address())) {
+        throw new RefusedException(
+            ProblemCode.VM_RUNS,
+            "%s is not part of %s@%s, and varve serve restarts a VM only with all its disks"
+                .formatted(coverage.excluded().getFirst().address(), name, snapshot),
+            "Shut the VM down, then run: varve vm revert " + name + "@" + snapshot);
+      }
       if (own.runs() && spec.restart() && revertsItself(name, own, snapshot, keepAs)) {
         // Its guest asks for the disks once it boots.
         return view(runners().book().require(name))
+            .withExcluded(own.excluded())
             .withStatus(VmStatus.valueOf(own.state().name()));
       }
       List<String> troubles = revert(name, own, snapshot, spec, parts.verbs()::requireNoGuest);
-      VmView now = view(runners().book().require(name));
+      VmView now = view(runners().book().require(name)).withExcluded(own.excluded());
       return troubles.isEmpty() ? now : now.withProblem(String.join(" ", troubles));
     });
+  }
+
+  /// Restricts a VM to the disks of one snapshot.
+  private static VmDisks.Own covered(VmDisks.Own all, VmSnapshots.Coverage coverage) {
+    List<ExcludedDisk> excluded = new ArrayList<>(all.excluded());
+    for (Resolver.Found disk : coverage.excluded()) {
+      excluded.add(
+          new ExcludedDisk("", disk.address() + ", which is not part of the snapshot", true));
+    }
+    for (String disk : coverage.detached()) {
+      excluded.add(new ExcludedDisk("", disk + ", which the VM no longer has", true));
+    }
+    List<DiskAddress> disks =
+        coverage.disks().stream().map(disk -> DiskAddress.parse(disk.address())).toList();
+    return new VmDisks.Own(all.state(), disks, excluded, all.saved());
   }
 
   private boolean revertsItself(
@@ -349,6 +398,7 @@ final class VmsImpl implements Vms {
       if (VmsInside.isFor(name, disks.found(own))) {
         throw VmsInside.noResume(name);
       }
+      own.requireNotSaved(name);
       if (own.state() == VmState.RUNNING) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,

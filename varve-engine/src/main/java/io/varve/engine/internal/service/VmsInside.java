@@ -80,7 +80,7 @@ final class VmsInside {
       Policy.require(parts.context(), disk.site(), Verb.COMPUTE_SNAPSHOT);
     }
     if (!own.runs()) {
-      return takeAtRest(vm, disks, name);
+      return takeAtRest(vm, disks, name, own.atRest());
     }
     try (Runner runner = parts.runners().connect(vm)) {
       return take(runner, live(runner, disks), name, spec);
@@ -107,10 +107,10 @@ final class VmsInside {
     return outcome.and(notes.note(runner.name(), found, name, runner.vm(), spec.asked(), reached));
   }
 
-  private SwitchOutcome takeAtRest(String vm, List<Resolver.Found> disks, String name)
-      throws IOException {
+  private SwitchOutcome takeAtRest(
+      String vm, List<Resolver.Found> disks, String name, Consistency reached) throws IOException {
     parts.takeInside().takeAtRest(disks, name);
-    return new SwitchOutcome(0, false, Duration.ZERO, notes.ofOff(vm, disks, name));
+    return new SwitchOutcome(0, false, Duration.ZERO, notes.ofOff(vm, disks, name, reached));
   }
 
   private List<LiveDisk> live(Runner runner, List<Resolver.Found> disks) throws IOException {
@@ -135,7 +135,7 @@ final class VmsInside {
     }
     if (!own.runs()) {
       if (spec.keepAs() != null) {
-        takeAtRest(vm, disks, spec.keepAs());
+        takeAtRest(vm, disks, spec.keepAs(), own.atRest());
       }
       parts.revertInside().revert(disks, name, former(vm, state));
       return List.of();

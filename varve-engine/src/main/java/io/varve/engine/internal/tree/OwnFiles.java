@@ -36,6 +36,24 @@ public final class OwnFiles {
         : first(key, context.read(tx -> disks(tx, named ? file.getFileName() : null)));
   }
 
+  /// The layer that a file is, active or frozen. A layer of a virtual pool is recognized by its
+  /// name if the file is missing.
+  public @Nullable LayerRow layer(Path file) throws IOException {
+    Resolver.Found active = disk(file);
+    if (active != null) {
+      return context.read(tx -> tx.layer(active.disk().activeLayer())).orElse(null);
+    }
+    boolean exists = Files.exists(file);
+    Path real = exists ? file.toRealPath() : file;
+    LayerRow row = context.read(tx -> PoolSite.layerOf(real).flatMap(tx::layer)).orElse(null);
+    PoolRow pool = row == null ? null : context.read(tx -> tx.pool(row.pool())).orElse(null);
+    if (row == null || pool == null) {
+      return null;
+    }
+    Path own = new PoolSite(pool).file(row);
+    return !exists || (Files.exists(own) && Files.isSameFile(own, real)) ? row : null;
+  }
+
   private static Resolver.@Nullable Found first(FileKey key, List<Own> among) throws IOException {
     for (Own own : among) {
       if (Files.exists(own.file) && FileKey.of(own.file).equals(key)) {

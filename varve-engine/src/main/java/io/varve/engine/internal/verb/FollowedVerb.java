@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
+import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Intent;
 import io.varve.engine.internal.journal.JournaledVerb;
@@ -33,7 +34,13 @@ public record FollowedVerb(JournaledVerb verb, Context context, Definitions defi
     DiskRow before = disk(id);
     verb.recover(site, intent, crashed);
     if (before != null) {
-      definitions.follow(List.of(new Resolver.Found(site, before)));
+      try {
+        definitions.follow(List.of(new Resolver.Found(site, before)));
+      } catch (StoreException e) {
+        // Recovery is complete, and must not fail the unrelated command that triggered it.
+        System.getLogger("io.varve.engine")
+            .log(System.Logger.Level.WARNING, e.reason() + ". " + e.cure());
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
@@ -10,34 +11,47 @@ import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Makes VMs let go of layers that were merged away beneath them. Until then the files have no name
-/// any more, but their space is spent. It saves space and nothing else: no method here throws, and
-/// what was missed comes with the next merge, or the VM's next start.
+/// Keeps VMs in step with jobs that change a backing chain.
 public final class ChainRefresh {
+  private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
+
   private final Context context;
   private final Runners runners;
+  private final Definitions definitions;
 
-  public ChainRefresh(Context context, Runners runners) {
+  public ChainRefresh(Context context, Runners runners, Definitions definitions) {
     this.context = context;
     this.runners = runners;
+    this.definitions = definitions;
   }
 
-  /// Layers of this family were merged.
-  public void merged(PoolSite site, UUID family) {
-    try {
-      if (site.virtual()
-          && (runners.book().server().address() != null || !runners.book().all().isEmpty())) {
-        List<DiskRow> disks = context.read(tx -> tx.disksOfFamily(family));
-        for (DiskRow disk : disks) {
+  /// Call before a job deletes layers of this family.
+  ///
+  /// @throws io.varve.engine.BusyException if a VM might not start afterwards
+  public void prepare(PoolSite site, UUID family) throws IOException {
+    definitions.dropBackingFiles(site, family);
+  }
+
+  /// Call after the job. Running VMs reopen their chains, which frees the space of deleted layers.
+  /// If that fails, the next merge or the VM's next start frees it.
+  public void merged(PoolSite site, UUID family) throws IOException {
+    // A VM may have been saved while the job ran.
+    definitions.dropBackingFiles(site, family);
+    if (site.virtual()
+        && (runners.book().server().address() != null || !runners.book().all().isEmpty())) {
+      for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
+        try {
           refresh(site, disk);
+        } catch (IOException | VarveException e) {
+          LOGGER.log(
+              System.Logger.Level.WARNING,
+              "the VM of disk '%s' keeps deleted layers open: %s"
+                  .formatted(disk.name(), e.getMessage()));
         }
       }
-    } catch (IOException | RuntimeException _) {
-      // See above.
     }
   }
 

@@ -1,106 +1,269 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
-import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.image.storage.ImageUse;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 
-/// Keeps the stored definitions of VMs that are off true: each names the newest layer of a disk, so
-/// that the VM starts on what the disk is. No method here throws: a verb that has done its work has
-/// done it, and the next one on the disk finds what was missed.
+/// Keeps VMs that are not running able to start. Their stored definitions and managed saves name
+/// the active layer of each disk and no backing file, and a disk does not change under saved
+/// memory.
+///
+/// A VM that had one of the disks and cannot be reached makes these methods fail, unless that disk
+/// is open for writing: its VM is running then.
 public final class Definitions {
   private final Context context;
   private final Runners runners;
+  private final OwnFiles files;
 
   public Definitions(Context context, Runners runners) {
     this.context = context;
     this.runners = runners;
+    this.files = new OwnFiles(context);
   }
 
-  /// A disk writes to another layer than before.
-  ///
-  /// @param before the layer that it wrote to, which may be gone
-  private record Moved(Resolver.Found disk, UUID before) {}
+  private interface Visitor {
+    void visit(Runner vm) throws IOException;
+  }
 
-  /// Follows those of these disks that write to another layer by now.
+  /// Call before these disks get a new active layer.
   ///
-  /// @param disks as they were before a verb
-  public void follow(List<Resolver.Found> disks) {
-    try {
-      List<Moved> moved = context.read(tx -> moved(tx, disks));
-      if (moved.isEmpty()) {
-        return;
+  /// @throws BusyException if the definition of their VM could not be updated afterwards
+  public void requireReachable(List<Resolver.Found> disks) throws IOException {
+    for (VmBook.Entry entry : defined()) {
+      List<Resolver.Found> idle =
+          idle(
+              disks.stream()
+                  .filter(disk -> disk.site().virtual() && had(entry, List.of(disk)))
+                  .toList());
+      if (!idle.isEmpty()) {
+        visit(entry, idle, vm -> vm.vm().references());
       }
-      for (VmBook.Entry entry : runners.book().all()) {
-        // Clients of a server ask for disks by name.
-        if (!OwnServer.is(entry.address())) {
-          follow(entry, moved);
+    }
+  }
+
+  /// Call before the contents of these disks change.
+  ///
+  /// @throws RefusedException if a guest with a managed save has one of them
+  public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
+    List<VmBook.Entry> entries = defined();
+    List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(disks);
+    for (VmBook.Entry entry : idle.isEmpty() ? List.<VmBook.Entry>of() : entries) {
+      visit(
+          entry,
+          idle,
+          vm -> {
+            ManagedSave saved = vm.vm().managedSave();
+            for (Resolver.Found disk : idle) {
+              if (saved != null && has(vm.vm(), disk)) {
+                throw refusal(vm.name(), saved, "disk '" + disk.address() + "'");
+              }
+            }
+          });
+    }
+  }
+
+  /// @param what would change under the saved guest
+  public static RefusedException refusal(String vm, ManagedSave saved, String what) {
+    return new RefusedException(
+        ProblemCode.VM_RUNS,
+        "VM '%s' has a managed save, and its saved memory depends on %s".formatted(vm, what),
+        "Start the VM (%s) and shut it down. Or discard the saved memory, which equals a power failure: %s"
+            .formatted(saved.startCommand(), saved.discardCommand()));
+  }
+
+  private boolean has(RunningVm vm, Resolver.Found disk) throws IOException {
+    for (VmDisk each : vm.disks()) {
+      LayerRow layer = files.layer(each.file());
+      // A read-only device may have a snapshot, which does not change with the disk.
+      if (layer != null
+          && layer.disk().equals(disk.disk().id())
+          && (each.writable() || layer.id().equals(disk.disk().activeLayer()))) {
+        return true;
+      }
+    }
+    Path socket = runners.book().server().socket();
+    return vm.served().stream()
+        .filter(
+            each -> socket == null || Objects.equals(each.socket().getParent(), socket.getParent()))
+        .anyMatch(
+            each -> each.name().equals(disk.address()) || each.name().equals(disk.disk().name()));
+  }
+
+  /// Points the VMs at the new active layers of those disks that have one.
+  ///
+  /// @param disks as they were before the operation
+  /// @throws StoreException if a VM could not be updated; the others were
+  public void follow(List<Resolver.Found> disks) throws IOException {
+    List<Resolver.Found> moved = new ArrayList<>();
+    for (Resolver.Found disk : disks) {
+      DiskRow now =
+          disk.site().virtual() ? context.read(tx -> tx.disk(disk.disk().id())).orElse(null) : null;
+      if (now != null && !now.activeLayer().equals(disk.disk().activeLayer())) {
+        moved.add(disk);
+      }
+    }
+    List<VmBook.Entry> entries = moved.isEmpty() ? List.of() : runners.book().all();
+    List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
+    List<String> failures = new ArrayList<>();
+    for (VmBook.Entry entry : entries) {
+      try {
+        if (mayNameFiles(entry, idle)) {
+          visit(entry, idle, vm -> follow(vm.vm(), moved));
+        }
+      } catch (BusyException e) {
+        failures.add(e.reason());
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw new StoreException(
+          ProblemCode.VM_REFUSED,
+          "the operation is complete, but a VM still names the previous layer: "
+              + String.join("; ", failures),
+          "Before you start the VM, run: varve doctor %s --fix"
+              .formatted(moved.getFirst().site().row().name()));
+    }
+  }
+
+  private void follow(RunningVm vm, List<Resolver.Found> moved) throws IOException {
+    Set<NewLayer> layers = new LinkedHashSet<>();
+    for (DiskReference reference : vm.references()) {
+      VmDisk device = reference.disk();
+      LayerRow named = files.layer(device.file());
+      for (Resolver.Found disk : moved) {
+        // The previous layer may have been deleted with its row.
+        UUID previous = disk.disk().activeLayer();
+        boolean wasActive =
+            named == null
+                ? device.file().equals(disk.site().file(PoolSite.fileName(previous)))
+                : named.id().equals(previous);
+        LayerRow active = active(disk);
+        // An older layer was missed by an earlier update. Saved memory may not fit the disk since.
+        boolean missed =
+            named != null
+                && named.disk().equals(disk.disk().id())
+                && !named.id().equals(active.id())
+                && device.writable()
+                && vm.managedSave() == null;
+        if (wasActive || missed) {
+          layers.add(new NewLayer(device, disk.site().file(active), active.id()));
         }
       }
-    } catch (IOException | RuntimeException _) {
-      // See above.
+    }
+    if (!layers.isEmpty()) {
+      vm.moved(List.copyOf(layers));
     }
   }
 
-  private static List<Moved> moved(CatalogTx tx, List<Resolver.Found> disks) {
-    List<Moved> moved = new ArrayList<>();
-    for (Resolver.Found each : disks) {
-      UUID before = each.disk().activeLayer();
-      DiskRow now = tx.disk(each.disk().id()).orElse(null);
-      if (each.site().virtual() && now != null && !now.activeLayer().equals(before)) {
-        moved.add(new Moved(new Resolver.Found(each.site(), now), before));
-      }
+  /// Removes the backing files of a family's disks from definitions, since merges delete them.
+  void dropBackingFiles(PoolSite site, UUID family) throws IOException {
+    List<VmBook.Entry> entries = site.virtual() ? defined() : List.of();
+    if (entries.isEmpty()) {
+      return;
     }
-    return moved;
-  }
-
-  private void follow(VmBook.Entry entry, List<Moved> moved) {
-    try (Runner runner = runners.connect(entry.name())) {
-      if (runner.vm().state() != VmState.OFF) {
-        return;
+    List<Resolver.Found> idle =
+        idle(
+            context.read(tx -> tx.disksOfFamily(family)).stream()
+                .map(disk -> new Resolver.Found(site, disk))
+                .toList());
+    for (VmBook.Entry entry : entries) {
+      if (mayNameFiles(entry, idle)) {
+        visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family));
       }
-      List<NewLayer> layers = new ArrayList<>();
-      for (VmDisk each : runner.vm().disks()) {
-        for (Moved it : moved) {
-          LayerRow active = Layers.active(context, it.disk.disk());
-          if (isOlder(each.file(), it.disk, active.id(), it.before)) {
-            layers.add(new NewLayer(each, it.disk.site().file(active), active.id()));
-          }
-        }
-      }
-      if (!layers.isEmpty()) {
-        runner.vm().moved(layers);
-      }
-    } catch (IOException | RuntimeException _) {
-      // That VM cannot be reached, or is gone; others may be there.
     }
   }
 
-  /// True if the file is, or was, a layer of the disk that it does not write to any more.
-  private boolean isOlder(Path file, Resolver.Found disk, UUID active, UUID before) {
-    String name = file.getFileName().toString();
-    if (!disk.site().folder().equals(file.getParent()) || !name.endsWith(PoolSite.SUFFIX)) {
-      return false;
+  private void dropBackingFiles(RunningVm vm, UUID family) throws IOException {
+    Set<NewLayer> layers = new LinkedHashSet<>();
+    for (DiskReference reference : vm.references()) {
+      Path file = reference.disk().file();
+      Resolver.Found disk = reference.backingFiles().isEmpty() ? null : files.disk(file);
+      if (disk != null && disk.disk().family().equals(family)) {
+        layers.add(new NewLayer(reference.disk(), file, disk.disk().activeLayer()));
+      }
     }
-    if (name.equals(PoolSite.fileName(before))) {
-      return !before.equals(active);
+    if (!layers.isEmpty()) {
+      vm.moved(List.copyOf(layers));
     }
-    return context.read(tx -> tx.layersOfFamily(disk.disk().family())).stream()
-        .anyMatch(row ->
-            row.file().equals(name)
-                && row.disk().equals(disk.disk().id())
-                && !row.id().equals(active));
+  }
+
+  /// A VM whose disks are served names no files, unless it has also other disks.
+  private static boolean mayNameFiles(VmBook.Entry entry, List<Resolver.Found> idle) {
+    return !OwnServer.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
+  }
+
+  private List<VmBook.Entry> defined() throws IOException {
+    return runners.book().all().stream().filter(VmBook.Entry::hasDefinition).toList();
+  }
+
+  private boolean had(VmBook.Entry entry, List<Resolver.Found> disks) {
+    return disks.stream().anyMatch(disk -> runners.book().had(entry, disk.disk().id()));
+  }
+
+  /// @param idle the disks for whose sake the VM must be reachable
+  private void visit(VmBook.Entry entry, List<Resolver.Found> idle, Visitor visitor)
+      throws IOException {
+    boolean reached = false;
+    try (Runner vm = runners.connectGuest(entry.name())) {
+      reached = true;
+      visitor.visit(vm);
+    } catch (VmGoneException _) {
+      // It has no definition.
+    } catch (VmException e) {
+      if (entry.hasDefinition() && (reached || had(entry, idle))) {
+        throw new BusyException(
+            ProblemCode.BUSY,
+            "cannot check or update the definition of VM '%s': %s"
+                .formatted(entry.name(), e.getMessage()),
+            (e.cure() + " If the VM no longer exists: varve vm remove " + entry.name()).strip(),
+            e);
+      }
+    }
+  }
+
+  /// Those that no program has open for writing.
+  private List<Resolver.Found> idle(List<Resolver.Found> disks) throws IOException {
+    List<Resolver.Found> idle = new ArrayList<>();
+    for (Resolver.Found disk : disks) {
+      Path file =
+          context
+              .read(tx -> tx.disk(disk.disk().id()).flatMap(now -> tx.layer(now.activeLayer())))
+              .map(disk.site()::file)
+              .orElse(null);
+      if (file == null || !Files.exists(file) || !ImageUse.of(file).written()) {
+        idle.add(disk);
+      }
+    }
+    return idle;
+  }
+
+  private LayerRow active(Resolver.Found disk) {
+    return Layers.active(
+        context, context.read(tx -> tx.disk(disk.disk().id())).orElse(disk.disk()));
   }
 }

@@ -4,12 +4,15 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.BusyException;
 import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.ImageUse;
@@ -31,9 +34,13 @@ public final class Runners {
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
 
   private final VmBook book;
+  private final OwnFiles files;
+  private final VmLocator locator;
 
-  public Runners(VmBook book) {
+  public Runners(VmBook book, OwnFiles files) {
     this.book = book;
+    this.files = files;
+    this.locator = new VmLocator(book, files);
   }
 
   /// @throws io.varve.engine.InvalidRequestException if no driver takes such an address
@@ -69,14 +76,33 @@ public final class Runners {
 
   /// Connects to a VM of the book.
   public Runner connect(String name) throws IOException {
+    VmBook.Entry entry = book.require(name);
+    if (!entry.hasDefinition()) {
+      return connect(entry);
+    }
+    Runner guest = locator.connect(entry);
+    if (entry.address().equals(entry.guestAddress())) {
+      return guest;
+    }
+    guest.close();
     return connect(book.require(name));
+  }
+
+  /// The registered VM that has this identity; empty if there is none.
+  ///
+  /// @param address in the same hypervisor
+  public Optional<VmBook.Entry> registered(String address, VmIdentity identity) throws IOException {
+    return book.all().stream()
+        .filter(entry -> VmLocator.isAt(entry, address, identity))
+        .findFirst();
   }
 
   /// Connects to the program that runs the guest of a VM, also where the server has its disks.
   public Runner connectGuest(String name) throws IOException {
     VmBook.Entry entry = book.require(name);
-    GuestAddress served = GuestAddress.parse(entry.address());
-    return connect(served == null ? entry : new VmBook.Entry(name, served.guest()));
+    return entry.hasDefinition()
+        ? locator.connect(entry)
+        : connect(new VmBook.Entry(name, entry.guestAddress()));
   }
 
   /// A VM that did not answer is not asked again in the same call.
@@ -157,7 +183,7 @@ public final class Runners {
     }
   }
 
-  private static @Nullable Runner having(Path file, VmBook.Entry entry) throws IOException {
+  private @Nullable Runner having(Path file, VmBook.Entry entry) throws IOException {
     Runner runner = attempt(entry);
     if (runner == null) {
       return null;
@@ -186,6 +212,7 @@ public final class Runners {
     if (runner != null) {
       return runner;
     }
+    requireOwnerReachable(file, refusal);
     for (long process : ImageUse.holders(file)) {
       for (String address : VmLinks.addressesOf(process)) {
         if (OwnServer.is(address)) {
@@ -210,10 +237,32 @@ public final class Runners {
     throw refusal;
   }
 
+  /// Reports a registered VM that had this disk and does not answer, which would otherwise be taken
+  /// for an unknown program.
+  private void requireOwnerReachable(Path file, ImageInUseException refusal) throws IOException {
+    LayerRow layer = files.layer(file);
+    for (VmBook.Entry entry : book.all()) {
+      if (layer != null && !OwnServer.is(entry.address()) && book.had(entry, layer.disk())) {
+        try (Runner runner = connect(entry.name())) {
+          runner.vm().disks();
+        } catch (VmGoneException _) {
+          // It is off, so another program has the file open.
+        } catch (VmException e) {
+          e.addSuppressed(refusal);
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "%s is in use, and its VM '%s' cannot be reached: %s"
+                  .formatted(file, entry.name(), e.getMessage()),
+              e.cure(),
+              e);
+        }
+      }
+    }
+  }
+
   /// The server that holds the file. After its start clients come back to it, and it names a disk
   /// once that is open.
-  private static Runner server(Path file, String address, ImageInUseException refusal)
-      throws IOException {
+  private Runner server(Path file, String address, ImageInUseException refusal) throws IOException {
     long end = System.nanoTime() + LONGEST_OPENING.toNanos();
     while (System.nanoTime() < end) {
       Runner server = having(file, new VmBook.Entry(address, address));
@@ -234,11 +283,10 @@ public final class Runners {
         .isPresent();
   }
 
-  /// Null for a VM that cannot be reached: it is not the one, or the refusal names what holds the
-  /// file.
-  private static @Nullable Runner attempt(VmBook.Entry entry) {
+  /// Null for a VM that cannot be reached. [#holding] reports it if it is the one.
+  private @Nullable Runner attempt(VmBook.Entry entry) throws IOException {
     try {
-      return connect(entry);
+      return entry.hasDefinition() ? connect(entry.name()) : connect(entry);
     } catch (VmException _) {
       return null;
     }

@@ -46,9 +46,22 @@ public final class VmBook {
   /// @param address `scheme:where`, see [io.varve.engine.vm.VmLink]
   /// @param lastSeen the disks that it had when it was last asked, for a VM that is off and has no
   ///   definition stored
-  public record Entry(String name, String address, List<Seen> lastSeen) {
+  /// @param id see [io.varve.engine.vm.VmIdentity]; null until the VM has been reached, and for
+  ///   kinds of VM that have none
+  public record Entry(String name, String address, List<Seen> lastSeen, @Nullable String id) {
     public Entry(String name, String address) {
-      this(name, address, List.of());
+      this(name, address, List.of(), null);
+    }
+
+    /// The address of the program that runs its guest, also if Varve serves its disks.
+    public String guestAddress() {
+      GuestAddress served = GuestAddress.parse(address);
+      return served == null ? address : served.guest();
+    }
+
+    /// True if its hypervisor stores a definition that names its disks.
+    public boolean hasDefinition() {
+      return VmLinks.storesDefinitions(guestAddress());
     }
 
     /// True if its file is empty or malformed. Such a VM is listed as unreachable, and can be
@@ -152,7 +165,7 @@ public final class VmBook {
 
   /// Notes where an expected clone is.
   public void move(Entry clone) throws IOException {
-    write(new Entry(clone.name(), clone.address(), require(clone.name()).lastSeen()));
+    write(new Entry(clone.name(), clone.address(), require(clone.name()).lastSeen(), null));
     Args args = decode(clone(clone.name())).with(EXPECTED, false);
     AtomicFile.of(clone(clone.name())).write(args.encode());
   }
@@ -175,7 +188,23 @@ public final class VmBook {
 
   /// Reaches a VM by another way from now on.
   public void reachBy(Entry entry, String address) throws IOException {
-    write(new Entry(entry.name(), address, entry.lastSeen()));
+    write(new Entry(entry.name(), address, entry.lastSeen(), entry.id()));
+  }
+
+  /// Records the identity of a VM, and the address of its guest under its current name.
+  void identify(String name, String id, String guestAddress) throws IOException {
+    Entry entry = require(name);
+    GuestAddress served = GuestAddress.parse(entry.address());
+    String address =
+        served == null ? guestAddress : new GuestAddress(served.server(), guestAddress).toString();
+    write(new Entry(name, address, entry.lastSeen(), id));
+  }
+
+  /// True if a VM had this disk when it was last reached.
+  public boolean had(Entry vm, UUID disk) {
+    return vm.lastSeen().stream()
+        .anyMatch(seen ->
+            disk.equals(seen.id() == null ? ids.apply(seen.address()).orElse(null) : seen.id()));
   }
 
   private void write(Entry entry) throws IOException {
@@ -188,7 +217,7 @@ public final class VmBook {
     List<Seen> seen =
         disks.stream().map(disk -> new Seen(disk, ids.apply(disk).orElse(null))).toList();
     if (!entry.lastSeen().equals(seen)) {
-      write(new Entry(name, entry.address(), seen));
+      write(new Entry(name, entry.address(), seen, entry.id()));
     }
   }
 
@@ -219,6 +248,7 @@ public final class VmBook {
     List<Seen> seen = entry.lastSeen();
     return new Args()
         .with("address", entry.address())
+        .with("uuid", entry.id())
         .withList("disks", seen.stream().map(Seen::address).toList())
         .withList("ids", seen.stream().map(disk -> disk.id() == null ? NO_ID : disk.id()).toList())
         .encode();
@@ -260,6 +290,6 @@ public final class VmBook {
       String id = i < ids.size() ? ids.get(i) : NO_ID;
       seen.add(new Seen(disks.get(i), id.equals(NO_ID) ? null : UUID.fromString(id)));
     }
-    return new Entry(name, args.text("address"), seen);
+    return new Entry(name, args.text("address"), seen, args.textOrNull("uuid"));
   }
 }

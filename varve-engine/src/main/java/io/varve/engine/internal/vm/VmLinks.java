@@ -43,6 +43,16 @@ final class VmLinks {
     return Found.BY_SCHEME.keySet().stream().map(scheme -> scheme + ":WHERE").toList();
   }
 
+  static boolean storesDefinitions(String address) {
+    VmLink link = Found.BY_SCHEME.get(address.substring(0, Math.max(0, address.indexOf(':'))));
+    return link != null && link.storesDefinitions();
+  }
+
+  /// See [VmLink#ids].
+  static List<String> ids(String address) throws VmException {
+    return of(address).ids(address.substring(address.indexOf(':') + 1));
+  }
+
   static RunningVm connect(String address) throws VmException {
     return of(address).connect(address.substring(address.indexOf(':') + 1));
   }

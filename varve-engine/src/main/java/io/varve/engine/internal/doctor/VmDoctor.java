@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.doctor;
+
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.FileFacts;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.Runner;
+import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.model.DoctorReport.Kind;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Checks that registered VMs will start on the active layers of a pool's disks.
+final class VmDoctor {
+  private final Parts parts;
+  private final PoolSite site;
+  private final Ailments found;
+  private final OwnFiles files;
+
+  VmDoctor(Parts parts, PoolSite site, Ailments found) {
+    this.parts = parts;
+    this.site = site;
+    this.found = found;
+    this.files = new OwnFiles(parts.context());
+  }
+
+  void run() throws IOException {
+    for (VmBook.Entry entry : parts.runners().book().all()) {
+      if (!entry.hasDefinition()) {
+        continue;
+      }
+      try (Runner runner = parts.runners().connectGuest(entry.name())) {
+        List<DiskReference> references = runner.vm().references();
+        for (DiskReference reference : references) {
+          // A repair changes both definitions if they name the same file.
+          boolean saved =
+              references.stream()
+                  .anyMatch(each -> each.saved() && each.disk().equals(reference.disk()));
+          check(entry, runner.vm(), reference, saved ? runner.vm().managedSave() : null);
+        }
+      } catch (VmGoneException _) {
+        // It has no definition.
+      } catch (VmException e) {
+        if (hadDiskHere(entry)) {
+          found.report(
+              Kind.VM_DEFINITION,
+              null,
+              "cannot check the definition of VM '%s': %s".formatted(entry.name(), e.getMessage()),
+              (e.cure() + " If the VM no longer exists: varve vm remove " + entry.name()).strip());
+        }
+      }
+    }
+  }
+
+  private boolean hadDiskHere(VmBook.Entry entry) {
+    return parts.context().read(tx -> tx.disksOfPool(site.row().id())).stream()
+        .anyMatch(disk -> parts.runners().book().had(entry, disk.id()));
+  }
+
+  /// @param saved null unless saved memory depends on this file
+  private void check(
+      VmBook.Entry entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
+      throws IOException {
+    VmDisk device = reference.disk();
+    Path file = device.file();
+    boolean exists = !Files.notExists(file);
+    String subject =
+        "%s in the %s of VM '%s'"
+            .formatted(
+                device.device(), reference.saved() ? "managed save" : "definition", entry.name());
+    LayerRow layer = files.layer(file);
+    DiskRow disk =
+        layer == null ? null : parts.context().read(tx -> tx.disk(layer.disk())).orElse(null);
+    if (layer == null || disk == null) {
+      boolean inPool = site.virtual() && site.folder().equals(file.getParent());
+      if (inPool && (!exists || device.writable())) {
+        report(
+            saved,
+            reference,
+            subject + " names a layer that " + (exists ? "belongs to no disk" : "is missing"),
+            "DISK");
+      } else if (!exists
+          && device.writable()
+          && (entry.lastSeen().isEmpty() || hadDiskHere(entry))) {
+        // It may have been adopted while the VM was not registered.
+        report(saved, reference, subject + " names a file that is missing", "DISK");
+      }
+      return;
+    }
+    if (!site.virtual() || !layer.pool().equals(site.row().id())) {
+      return;
+    }
+    String address = new Resolver.Found(site, disk).address();
+    LayerRow wanted = device.writable() ? Layers.active(parts.context(), disk) : layer;
+    String problem;
+    if (!wanted.id().equals(layer.id())) {
+      problem = subject + " names a frozen layer of disk " + address;
+    } else if (!exists) {
+      problem = subject + " names a layer of disk " + address + " that is missing";
+    } else if (reference.backingFiles().stream().anyMatch(Files::notExists)) {
+      problem = subject + " names backing files that were merged away";
+    } else {
+      return;
+    }
+    // After a promote, a frozen layer belongs to another disk than the one that wrote it.
+    boolean sameDisk =
+        wanted.id().equals(layer.id())
+            || entry.lastSeen().isEmpty()
+            || parts.runners().book().had(entry, disk.id());
+    Path target = site.file(wanted);
+    if (sameDisk && Files.exists(target) && (saved == null || isUnchanged(wanted, layer))) {
+      found.mend(
+          Kind.VM_DEFINITION,
+          file,
+          problem,
+          "point it at " + target,
+          () -> vm.moved(List.of(new NewLayer(device, target, wanted.id()))));
+    } else {
+      report(saved, reference, problem, address);
+    }
+  }
+
+  /// True if the layers from `top` down to `base` are empty, so that both have the same contents.
+  private boolean isUnchanged(LayerRow top, LayerRow base) throws IOException {
+    List<LayerRow> chain = parts.context().read(tx -> Layers.chain(tx, top));
+    if (chain.stream().noneMatch(layer -> layer.id().equals(base.id()))) {
+      return false;
+    }
+    Set<Long> sizes = new HashSet<>();
+    for (LayerRow layer : chain) {
+      try (Qcow2Layer open = LayerFiles.openToLook(site.file(layer))) {
+        sizes.add(open.size());
+        if (layer.id().equals(base.id())) {
+          break;
+        }
+        if (FileFacts.holdsAnything(open)) {
+          return false;
+        }
+      }
+    }
+    return sizes.size() == 1;
+  }
+
+  private void report(
+      @Nullable ManagedSave saved, DiskReference reference, String problem, String disk) {
+    found.report(
+        Kind.VM_DEFINITION,
+        reference.disk().file(),
+        problem,
+        saved != null
+            ? "The saved memory may not match the disk. Discard it: " + saved.discardCommand()
+            : "With virsh edit, remove the device or set its source to the output of: varve disk"
+                + " path "
+                + disk);
+  }
+}

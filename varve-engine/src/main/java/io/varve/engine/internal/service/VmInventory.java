@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.service;
+
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.Runner;
+import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.NonFileDisk;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Everything that a VM reports about its storage. Each disk with a medium is a file in a pool, is
+/// served by this home's server, or is excluded.
+///
+/// @param local its disks that have a path on this host, in the VM's order
+/// @param served its disks from this home's server
+/// @param remote its other disks
+record VmInventory(
+    VmState state,
+    @Nullable ManagedSave saved,
+    List<Local> local,
+    List<ServedDisk> served,
+    List<ExcludedDisk> remote) {
+  /// @param found null if the file is not the active layer of a disk
+  record Local(VmDisk device, Resolver.@Nullable Found found) {
+    ExcludedDisk excluded() {
+      String kind =
+          Files.exists(device.file()) && !Files.isRegularFile(device.file())
+              ? "block device "
+              : "file ";
+      return new ExcludedDisk(device.device(), kind + device.file(), device.writable());
+    }
+  }
+
+  static VmInventory of(Parts parts, Runner runner) throws IOException {
+    RunningVm vm = runner.vm();
+    VmState state = vm.state();
+    OwnFiles files = new OwnFiles(parts.context());
+    List<Local> local = new ArrayList<>();
+    for (VmDisk disk : vm.disks()) {
+      local.add(new Local(disk, files.disk(disk.file())));
+    }
+    Path server = parts.runners().book().server().socket();
+    List<ServedDisk> served = new ArrayList<>();
+    List<ExcludedDisk> remote = new ArrayList<>();
+    for (ServedDisk disk : vm.served()) {
+      if (server != null && Objects.equals(disk.socket().getParent(), server.getParent())) {
+        served.add(disk);
+      } else {
+        remote.add(
+            new ExcludedDisk(
+                disk.device(),
+                "NBD export '%s' at %s".formatted(disk.name(), disk.socket()),
+                true));
+      }
+    }
+    for (NonFileDisk disk : vm.nonFileDisks()) {
+      remote.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
+    }
+    return new VmInventory(
+        state, state == VmState.OFF ? vm.managedSave() : null, local, served, remote);
+  }
+
+  /// What the server cannot report of a VM that is reached through it.
+  record BesideServer(@Nullable ManagedSave saved, List<ExcludedDisk> excluded) {
+    static final BesideServer NOTHING = new BesideServer(null, List.of());
+  }
+
+  static BesideServer besideServer(Parts parts, VmBook.Entry entry) throws IOException {
+    if (entry.address().equals(entry.guestAddress())) {
+      return BesideServer.NOTHING;
+    }
+    try (Runner runner = parts.runners().connectGuest(entry.name())) {
+      VmInventory guest = of(parts, runner);
+      List<ExcludedDisk> excluded =
+          new ArrayList<>(guest.local.stream().map(Local::excluded).toList());
+      excluded.addAll(guest.remote);
+      return new BesideServer(guest.saved, excluded);
+    } catch (VmGoneException _) {
+      // Plain QEMU that is off.
+      return BesideServer.NOTHING;
+    }
+  }
+
+  List<Resolver.Found> inPools() {
+    return local.stream().map(Local::found).filter(Objects::nonNull).toList();
+  }
+
+  /// What an operation on the VM's files leaves out. The server cannot switch its disks atomically
+  /// with those that QEMU has open, so served disks count if the VM has both kinds.
+  List<ExcludedDisk> excluded() {
+    List<ExcludedDisk> excluded = new ArrayList<>();
+    local.stream()
+        .filter(disk -> disk.found == null)
+        .forEach(disk -> excluded.add(disk.excluded()));
+    if (!inPools().isEmpty()) {
+      served.forEach(disk ->
+          excluded.add(
+              new ExcludedDisk(disk.device(), "disk " + disk.name() + " from varve serve", true)));
+    }
+    excluded.addAll(remote);
+    return excluded;
+  }
+
+  /// Records its disks for times when it cannot be reached, unless a file may be a disk that is not
+  /// recognized now: one that is missing, or a layer of an unfinished operation.
+  void record(Parts parts, String vm) throws IOException {
+    VmDisks disks = new VmDisks(parts);
+    boolean complete =
+        local.stream()
+            .noneMatch(disk ->
+                disk.found == null
+                    && disk.device.writable()
+                    && (!Files.exists(disk.device.file()) || disks.isLayer(disk.device.file())));
+    if (complete && (served.isEmpty() || !inPools().isEmpty())) {
+      parts.runners().book().saw(vm, inPools().stream().map(Resolver.Found::address).toList());
+    }
+  }
+}
