@@ -13,4 +13,10 @@ public interface ProgressListener {
   /// @param totalBytes in all; 0 where it is not known
   /// @throws java.util.concurrent.CancellationException to stop the verb
   void progress(String phase, long doneBytes, long totalBytes);
+
+  /// Reports a failure that the operation's result does not depend on: a file that a list could not
+  /// read, or clean-up that must be retried. The default logs it through [System.Logger].
+  default void warning(String message) {
+    System.getLogger("io.varve.engine").log(System.Logger.Level.WARNING, message);
+  }
 }

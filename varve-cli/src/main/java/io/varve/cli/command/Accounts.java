@@ -29,8 +29,8 @@ final class Accounts {
     session.looking("reading the index of " + disk);
     try {
       return new Accounts(session.varve().space().family(disk));
-    } catch (VarveException _) {
-      // The view beside it says what is wrong.
+    } catch (VarveException e) {
+warn(session, disk.toString(), e);
       return NONE;
     }
   }
@@ -41,8 +41,8 @@ final class Accounts {
       session.looking("reading the indexes of pool " + pool);
       try {
         all.byAddress.putAll(new Accounts(session.varve().space().disks(pool).nodes()).byAddress);
-      } catch (VarveException _) {
-        // As above.
+      } catch (VarveException e) {
+warn(session, "pool " + pool, e);
       }
     }
     return all;
@@ -53,9 +53,15 @@ final class Accounts {
     session.looking("reading the index of " + node);
     try {
       return session.varve().space().show(node);
-    } catch (VarveException _) {
+    } catch (VarveException e) {
+      warn(session, node.toString(), e);
       return null;
     }
+  }
+
+  static void warn(Session session, String subject, VarveException cause) {
+    String message = "warning: the space of %s is unknown: %s".formatted(subject, cause.reason());
+    session.terminal().err().println(message);
   }
 
   @Nullable SpaceAccount of(String address) {

@@ -22,7 +22,7 @@ final class EngineStart {
     return Varve.open(
         EngineConfig.of(folder, SqliteCatalog.ofHome(folder))
             .withClock(terminal.clock())
-            .withProgress(progress)
+            .withProgress(new EngineWarnings(terminal, progress))
             .withReserve(reserve(terminal.variable("VARVE_RESERVE"))));
   }
 

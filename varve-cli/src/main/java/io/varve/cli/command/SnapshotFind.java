@@ -112,8 +112,8 @@ final class SnapshotFind extends Action {
           .pool(pool)
           .nodes()
           .forEach(node -> accounts.put(node.address(), node));
-    } catch (VarveException _) {
-      // The list of pools has the reason.
+    } catch (VarveException e) {
+Accounts.warn(session, "pool " + pool, e);
     }
     return accounts;
   }

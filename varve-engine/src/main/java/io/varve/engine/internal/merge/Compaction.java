@@ -93,9 +93,9 @@ public final class Compaction {
           PoolSite site = new PoolSite(row);
           site.requirePresent();
           plan(site, Mode.POLICY);
-        } catch (IOException | VarveException _) {
-          // A pool that is gone, busy or damaged must not keep jobs from being run. The next run
-          // looks again, and a user that asks by hand is told.
+        } catch (IOException | VarveException e) {
+// Other pools and jobs continue, and the next run retries.
+context.warn("pool %s was not compacted".formatted(row.name()), e);
         }
       }
     }

@@ -273,8 +273,8 @@ public final class FlattenJob implements JobKind {
       if (disk != null) {
         collect(job, disk.family());
       }
-    } catch (ImageInUseException | BusyException _) {
-      // They are retired, and go with the next collection.
+    } catch (ImageInUseException | BusyException e) {
+context.warn("the space of retired layers is reclaimed later", e);
     }
     UUID snapshot = job.args().idOrNull(TAKEN);
     if (snapshot != null) {

@@ -42,6 +42,13 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
     config.steps().before(verb, step);
   }
 
+  /// Reports a failure that the operation continues after.
+  ///
+  /// @param omitted what was left out or not done
+  public void warn(String omitted, Exception cause) {
+    config.progress().warning(omitted + ": " + Problems.of(cause).getMessage());
+  }
+
   public Progress progress(String phase) {
     return (done, total) -> config.progress().progress(phase, done, total);
   }

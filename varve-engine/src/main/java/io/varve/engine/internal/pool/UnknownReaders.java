@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.image.ImageException;
+import java.util.regex.Matcher;
+import java.nio.file.NoSuchFileException;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
@@ -97,7 +100,7 @@ public final class UnknownReaders {
     Set<Path> known = new HashSet<>();
     context.read(tx -> tx.layersOfPool(site.row().id())).forEach(row -> known.add(site.file(row)));
     for (Path other : LayerFiles.list(LayerFiles.folderOf(file))) {
-      if (!known.contains(other) && Files.isRegularFile(other) && standsOn(other, file)) {
+      if (!known.contains(other) && Files.isRegularFile(other) && standsOn(context, other, file)) {
         throw new BusyException(
             ProblemCode.CONFLICT,
             other + " stands on " + file + ", and may hold the newest data of its VM",
@@ -108,32 +111,35 @@ public final class UnknownReaders {
     }
   }
 
-  private static boolean standsOn(Path overlay, Path base) {
-    try (Qcow2Layer layer = LayerFiles.openToLook(overlay)) {
-      String name = layer.backing().map(BackingReference::name).orElse("");
+  /// External storage may hold files of others that Varve may not read. They cause a warning.
+  private static boolean standsOn(Context context, Path overlay, Path base) {
+    try {
+      String name = BackingName.of(overlay);
       return name.startsWith("json:") || name.startsWith("file:")
           ? name.contains(base.toString())
           : !name.isEmpty() && Files.isSameFile(overlay.resolveSibling(name), base);
-    } catch (IOException | InvalidPathException _) {
-      // It is no image, or gone, or its base is: then it does not read this one.
+    } catch (NoSuchFileException | InvalidPathException _) {
+      // The overlay or its backing file does not exist.
+      return false;
+    } catch (IOException e) {
+      context.warn("%s may be an overlay of %s".formatted(overlay, base), e);
       return false;
     }
   }
 
-  private void note(Path file) {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
-      layer
-          .backing()
-          .map(BackingReference::name)
-          .map(LAYER::matcher)
-          .ifPresent(name -> {
-            while (name.find()) {
-              readers.putIfAbsent(name.group(), file);
-            }
-          });
-      layer.identity().ifPresent(own -> identities.put(file.getFileName().toString(), own));
-    } catch (IOException _) {
-      // It is no image, or gone: then it reads nothing.
+  /// @throws IOException if the file cannot be read: it may be an overlay of any layer
+  private void note(Path file) throws IOException {
+    if (!Files.isRegularFile(file)) {
+      return;
+    }
+    try {
+      Matcher name = LAYER.matcher(BackingName.of(file));
+      while (name.find()) {
+        readers.putIfAbsent(name.group(), file);
+      }
+      LayerFiles.identity(file).ifPresent(own -> identities.put(file.getFileName().toString(), own));
+    } catch (NoSuchFileException | ImageException _) {
+      // It was deleted meanwhile, or it is not a Varve layer and so has no identity.
     }
   }
 

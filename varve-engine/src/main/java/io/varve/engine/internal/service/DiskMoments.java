@@ -98,8 +98,9 @@ final class DiskMoments {
           // Beneath a VM that is read each night there is one more layer, and not one for each.
           Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
         }
-      } catch (IOException | VarveException _) {
-        // What was read is right all the same, and the snapshot can be deleted as any other.
+      } catch (IOException | VarveException e) {
+// The data that was read is valid, so the operation succeeds.
+parts.context().warn("the temporary snapshot of %s was not deleted".formatted(disk.address()), e);
       }
     }
 

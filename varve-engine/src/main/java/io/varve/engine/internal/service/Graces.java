@@ -154,8 +154,8 @@ final class Graces {
           try (PoolLocks.Held _ = parts.context().locks().exclusive(site, family)) {
             parts.journal().recover(site, family);
             parts.reaper().collect(site, family, false);
-          } catch (IOException | VarveException _) {
-            // They wait for the next time; 'pool collect' says why.
+          } catch (IOException | VarveException e) {
+parts.context().warn("deleted snapshots in pool %s were not collected".formatted(pool.name()), e);
           }
         }
       }

@@ -106,8 +106,8 @@ public final class SnapshotViews {
       LayerSpaces.LayerSpace said = spaces.of(file);
       size = said.size();
       space = said.space();
-    } catch (IOException _) {
-      // A snapshot whose file is missing is listed all the same; reading it says what is wrong.
+    } catch (IOException e) {
+context.warn("snapshot %s@%s cannot be read".formatted(found.address(), row.name()), e);
       size = -1;
     }
     List<String> clones =
@@ -134,12 +134,12 @@ public final class SnapshotViews {
         space);
   }
 
-  private static List<SnapshotView> compute(Resolver.Found found, Family family, Path file)
+  private List<SnapshotView> compute(Resolver.Found found, Family family, Path file)
       throws IOException {
     return Looks.steady(() -> inside(found, family, file));
   }
 
-  private static List<SnapshotView> inside(Resolver.Found found, Family family, Path file)
+  private List<SnapshotView> inside(Resolver.Found found, Family family, Path file)
       throws IOException {
     List<SnapshotView> views = new ArrayList<>();
     DiskRow disk = found.disk();
@@ -175,8 +175,8 @@ public final class SnapshotViews {
                 (int) children + (current ? 1 : 0),
                 FileFacts.space(layer, inside.get(i))));
       }
-    } catch (IOException _) {
-      // The view of the disk says what is wrong with the file.
+    } catch (IOException e) {
+context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
       return List.of();
     }
     return views;

@@ -156,8 +156,8 @@ public final class TreeViews {
         SpaceView space = withSpace ? FileFacts.space(layer, inside.get(i)) : SpaceView.NONE;
         added.add(computeNode(found, rows, rows.get(i), active, file, space));
       }
-    } catch (IOException _) {
-      // The view of the disk says what is wrong with the file.
+    } catch (IOException e) {
+context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
       return;
     }
     nodes.addAll(nodes.size() - (isLast(nodes, active) ? 1 : 0), parentsFirst(added));

@@ -189,7 +189,17 @@ public record StateFolder(Path root, Path like) {
     return bytes;
   }
 
-  /// States in the making, or left by a program that died.
+  /// The folders of complete states that [#all] lacks, because their record is damaged, unreadable
+  /// or of a newer version.
+  List<Path> unreadable() throws IOException {
+    return folders(false).stream()
+        .filter(folder -> !KNOWN.getOrDefault(root, Map.of()).containsKey(folder))
+        .filter(folder -> !Files.notExists(folder.resolve(KeptState.RECORD)))
+        .filter(folder -> Files.isDirectory(folder) && read(folder) == null)
+        .toList();
+  }
+
+  /// States that are being written, or that a crashed process left.
   List<KeptState> unfinished() throws IOException {
     return sorted(folders(true).stream().map(StateFolder::read).flatMap(Stream::ofNullable));
   }

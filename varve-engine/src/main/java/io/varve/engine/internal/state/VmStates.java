@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.state;
 
+import java.nio.file.Path;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
@@ -43,6 +44,10 @@ public final class VmStates {
     List<KeptState> states = new ArrayList<>();
     for (StateFolder folder : folders()) {
       states.addAll(folder.all());
+      for (Path unreadable : folder.unreadable()) {
+        String warning = "the VM state in " + unreadable + " cannot be read; a revert to its snapshot restores only the disks, without memory, UEFI variables or TPM state";
+context.config().progress().warning(warning);
+      }
     }
     return states;
   }

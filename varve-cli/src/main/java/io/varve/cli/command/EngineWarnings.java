@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.cli.Terminal;
+import io.varve.engine.ProgressListener;
+import java.util.HashSet;
+import java.util.Set;
+
+/// Prints the engine's warnings on standard error, each once, and passes its progress on.
+final class EngineWarnings implements ProgressListener {
+  /// Bounds the memory of a server, which then repeats a warning occasionally.
+  private static final int REMEMBERED = 256;
+
+  private final Terminal terminal;
+  private final ProgressListener progress;
+  private final Set<String> printed = new HashSet<>();
+
+  EngineWarnings(Terminal terminal, ProgressListener progress) {
+    this.terminal = terminal;
+    this.progress = progress;
+  }
+
+  @Override
+  public void progress(String phase, long doneBytes, long totalBytes) {
+    progress.progress(phase, doneBytes, totalBytes);
+  }
+
+  @Override
+  public synchronized void warning(String message) {
+    if (printed.size() == REMEMBERED) {
+      printed.clear();
+    }
+    if (printed.add(message)) {
+      terminal.err().println("warning: " + message);
+    }
+  }
+}
