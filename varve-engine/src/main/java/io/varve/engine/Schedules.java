@@ -13,11 +13,11 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Snapshots by the clock, and snapshots that expire. Nothing runs by itself: [#run] does what is
-/// due, and is made to be called by a timer.
+/// Scheduled snapshots, retention and expiry. Nothing runs by itself: a timer calls [#run].
 ///
-/// A schedule of a pool or a disk lies in the pool and moves with it, one of a VM in the home.
-/// Every method may be called from any thread and any process, and throws [VarveException].
+/// The schedule of a pool or a disk is stored in the pool and moves with it. The schedule of a VM
+/// is stored in the home. Every method may be called from any thread and any process, and throws
+/// [VarveException].
 public interface Schedules {
   /// What a name is: `pool:main`, `disk:main/shop`, `vm:web`, or without the first word what alone
   /// has the name.
@@ -36,12 +36,16 @@ public interface Schedules {
   /// All schedules, those of pools first.
   List<ScheduleView> list();
 
-  /// Takes the snapshots that are due and deletes those that are past their time. Where several
-  /// were missed, one is taken. What fails is told and stops nothing else.
+  /// One line for each pool or schedule that [#list] omits because it cannot be read.
+  default List<String> unreadable() {
+    return List.of();
+  }
+
+  /// Takes the snapshots that are due, then applies retention and expiry. If several were missed,
+  /// one is taken. A failure is reported as an event and stops nothing else.
   ///
-  /// Of a schedule's own snapshots those are deleted that it need not keep. Whichever are held,
-  /// have clones, or were renamed stay. Time that the clock has leapt over expires nothing for a
-  /// day.
+  /// Retention deletes only snapshots that a schedule took, and none that is held, has clones or
+  /// was renamed. After a jump of the clock, deletes are postponed for at least a day.
   ///
   /// @param pool of this pool alone, or null for all
   /// @param dryRun change nothing and tell what would be done

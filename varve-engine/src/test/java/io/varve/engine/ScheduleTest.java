@@ -163,6 +163,96 @@ class ScheduleTest {
     assertThat(names("a")).containsAll(before.subList(2, 6));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"PT10H", "P40D", "P3000D"})
+  void runsWithAClockThatIsAheadDeleteNoHistory(Duration error) {
+    schedule("a", "2h");
+    live(Duration.ofMinutes(75));
+    List<String> before = names("a");
+    Instant right = now;
+    pass(error);
+    live(Duration.ofHours(3));
+    pass(Duration.ofDays(3000));
+    live(Duration.ofMinutes(15));
+
+    assertThat(names("a")).containsAll(before);
+    assertThat(upkeep())
+        .singleElement()
+        .matches(event -> event.kind() == Kind.NOTE && event.snapshots().containsAll(before));
+    now = right;
+    assertThat(upkeep()).noneMatch(event -> event.kind() == Kind.NOTE);
+  }
+
+  @Test
+  void retentionResumesADayAfterTheHostWasOffForAMonth() {
+    schedule("a", "2d");
+    List<Integer> counts = new ArrayList<>();
+    for (int days : new int[] {0, 1, 1, 30, 1, 7, 7, 7}) {
+      pass(Duration.ofDays(days));
+      bed.write("a", 0, ++written, 512);
+      upkeep();
+      counts.add(names("a").size());
+    }
+    assertThat(counts).as("a weekly timer keeps one more").containsExactly(1, 2, 2, 3, 2, 3, 3, 3);
+  }
+
+  @Test
+  void aSnapshotTakenWhileTheClockWasBehindIsNotTheOldest() {
+    schedule("a", "3h");
+    live(Duration.ofHours(3));
+    Instant right = now;
+    now = right.minus(Duration.ofDays(3000));
+    live(Duration.ofMinutes(15));
+    String newest = names("a").getLast();
+    now = right.plus(Duration.ofHours(1));
+    live(Duration.ofMinutes(15));
+    assertThat(names("a")).contains(newest);
+  }
+
+  @Test
+  void aFirstRunWithAWrongClockExpiresNothing() {
+    varve.snapshots().create(at("a"), "soon", SnapshotKindChoice.AUTO);
+    varve.schedules().expire(at("a@soon"), now.plus(Duration.ofDays(3)));
+    for (int i = 0; i < 2; i++) {
+      pass(Duration.ofDays(3000));
+      assertThat(upkeep()).extracting(UpkeepEvent::kind).containsExactly(Kind.NOTE);
+    }
+    pass(Duration.ofDays(1));
+    upkeep();
+    assertThat(names("a")).isEmpty();
+  }
+
+  @Test
+  void aJumpJustPastTheUndeletePeriodFreesNothingForADay() {
+    varve.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+    varve.snapshots().delete(List.of(at("a@s")), Duration.ofDays(7));
+    upkeep();
+    for (int left : new int[] {1, 0}) {
+      pass(left == 1 ? Duration.ofDays(7).plusHours(1) : Duration.ofDays(1));
+      upkeep();
+      varve.jobs().runAll(null);
+      assertThat(varve.snapshots().deleted(null)).hasSize(left);
+    }
+  }
+
+  @Test
+  void anUnreadableScheduleFailsAndLeavesItsDiskAlone() throws Exception {
+    schedule("a", "24h");
+    live(Duration.ofHours(2));
+    schedule("p", "1h");
+    Path file = bed.folder.resolve("varve-upkeep");
+    Files.writeString(file, Files.readString(file).replace("keep=24h", "keep=24q"));
+    List<UpkeepEvent> events = new ArrayList<>();
+
+    varve.schedules().run(null, false, events::add);
+
+    assertThat(events)
+        .extracting(event -> event.kind() + " " + event.subject())
+        .containsExactly("FAILED disk p/a", "TAKEN p/b");
+    assertThat(names("a")).hasSize(2);
+    assertThat(varve.schedules().unreadable()).singleElement().asString().startsWith("disk p/a");
+  }
+
   private static final class Died extends Error {
     private static final long serialVersionUID = 1L;
   }

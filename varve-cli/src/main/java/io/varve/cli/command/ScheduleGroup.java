@@ -18,13 +18,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve schedule`: snapshots by the clock.
+/// `varve schedule`: scheduled snapshots.
 @Command(
     name = "schedule",
     aliases = "schedules",
     description = {
-      "Snapshots that are taken and deleted by the clock. 'varve upkeep' does what is due, and a",
-      "timer calls it: systemctl enable --now varve-upkeep.timer",
+      "Scheduled snapshots and their retention. 'varve upkeep' runs the schedules; enable its timer"
+          + " with: systemctl enable --now varve-upkeep.timer",
     },
     subcommands = {
       ScheduleGroup.Set.class,
@@ -35,22 +35,20 @@ import picocli.CommandLine.Parameters;
     footer = {"  varve schedule set main --keep 24h,7d,4w", "  varve schedule list"})
 final class ScheduleGroup {
   private static final String NAMES =
-      "a pool, a disk or a VM; pool:, disk: or vm: before it tells them apart";
+      "a pool, disk or VM; prefix an ambiguous name with pool:, disk: or vm:";
 
   /// Sets a schedule.
   @Command(
       name = "set",
       aliases = {"add", "create"},
       description = {
-        "Sets what is taken and kept of a pool's disks, of one disk, or of a VM. With --keep",
-        "24h,7d,4w that is the newest of each of 24 hours, 7 days and 4 weeks that have one. The",
-        "nearest schedule counts: that of the disk, then that of its VM, then that of its pool."
-            + " Only",
-        "snapshots that a schedule took are deleted by it, and none that is held, has a clone or"
-            + " got",
-        "another name. A schedule lies in its pool and moves with it. Run again, the command"
-            + " changes",
-        "what it names and leaves the rest.",
+        "Sets the snapshot schedule and retention of a pool, a disk or a VM. --keep 24h,7d,4w keeps"
+            + " the newest snapshot of each of the last 24 hours, 7 days and 4 weeks that have"
+            + " one.",
+        "",
+        "A disk uses its own schedule, else its VM's, else its pool's. Retention deletes only"
+            + " scheduled snapshots, and none that is held, has a clone or was renamed. Run the"
+            + " command again to change single options.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -65,25 +63,28 @@ final class ScheduleGroup {
     @Option(
         names = {"--keep", "-k"},
         paramLabel = "24h,7d,4w",
-        description = "hourly, daily, weekly, monthly (12m), yearly; a number for the last ones")
+        description =
+            "retention in hours, days, weeks, months (12m) and years; a plain number keeps the last"
+                + " N")
     @Nullable String keep;
 
     @Option(
         names = "--every",
         paramLabel = "TIME",
-        description = "15min, 1h, 6h, 1d (default: as often as --keep tells apart)")
+        description = "15min, 1h, 6h, 1d (default: the shortest unit in --keep)")
     @Nullable String every;
 
     @Option(
         names = "--stop-at",
         paramLabel = "PERCENT",
-        description = "takes none while the pool's store is as full as that (default: 90%%)")
+        description =
+            "takes no snapshots while the pool's file system is this full (default: 90%%)")
     @Nullable String stopAt;
 
     @Option(
         names = "--quiesce",
         negatable = true,
-        description = "the guest agent of a VM that runs flushes and freezes its file systems")
+        description = "freezes the file systems of a running VM through its guest agent")
     @Nullable Boolean quiesce;
 
     @Override
@@ -99,14 +100,14 @@ final class ScheduleGroup {
       if (before == null && keep == null) {
         throw new UsageException(
             "%s has no schedule yet, and --keep is missing".formatted(subject),
-            "write: varve schedule set %s --keep 24h,7d,4w".formatted(what));
+            "run: varve schedule set %s --keep 24h,7d,4w".formatted(what));
       }
       Schedule now = schedules.set(merged(subject, before));
       List<String> lines = new ArrayList<>();
       lines.add(
           now.keep().isNone()
-              ? "%s: no snapshots by the clock".formatted(subject)
-              : "%s: a snapshot each %s; keeps %s; none while its store is %d%% full"
+              ? "%s: no scheduled snapshots".formatted(subject)
+              : "%s: a snapshot every %s; keeps %s; pauses when %d%% full"
                   .formatted(subject, now.every().words(), now.keep().words(), now.stopAt()));
       if (before == null && !now.keep().isNone()) {
         lines.add(
@@ -137,7 +138,7 @@ final class ScheduleGroup {
       try {
         return Integer.parseInt(text.strip().replaceFirst("\\s*%$", ""));
       } catch (NumberFormatException _) {
-        throw new IllegalArgumentException("'" + text + "' is no percentage: write 90%");
+        throw new IllegalArgumentException("'" + text + "' is not a percentage, such as 90%");
       }
     }
   }
@@ -147,9 +148,7 @@ final class ScheduleGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists the schedules: what they keep, how many of their snapshots are there, when they"
-            + " were",
-        "last seen to and when the next one is due.",
+        "Lists the schedules with their retention, snapshot count, last run and next run.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve schedule list")
@@ -166,7 +165,9 @@ final class ScheduleGroup {
               Column.right("SNAPSHOTS"),
               Column.left("LAST"),
               Column.left("NEXT"));
-      List<String> problems = new ArrayList<>();
+      List<String> unreadable = session.varve().schedules().unreadable();
+      List<String> problems =
+          new ArrayList<>(unreadable.stream().map(each -> "! " + each).toList());
       for (ScheduleView view : views) {
         Schedule schedule = view.schedule();
         table.row(
@@ -182,7 +183,8 @@ final class ScheduleGroup {
         }
       }
       session.answer(
-          Shapes.list("schedules", views.stream().map(ScheduleGroup::shape).toList()),
+          Shapes.list("schedules", views.stream().map(ScheduleGroup::shape).toList())
+              .with("unreadable", unreadable),
           table,
           "no schedules yet: varve schedule set POOL --keep 24h,7d,4w");
       if (!session.script()) {
@@ -200,7 +202,7 @@ final class ScheduleGroup {
       name = "remove",
       aliases = {"rm", "delete"},
       description = {
-        "Ends a schedule. The snapshots that it took stay, and are yours from then on.",
+        "Removes a schedule. Its snapshots stay, and retention no longer applies to them.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve schedule remove main/db")
@@ -214,7 +216,7 @@ final class ScheduleGroup {
       session.varve().schedules().remove(subject);
       session.answer(
           Shapes.shape().with("removed", what),
-          "%s: no schedule of its own; the snapshots stay".formatted(subject));
+          "%s: schedule removed; its snapshots stay".formatted(subject));
     }
   }
 

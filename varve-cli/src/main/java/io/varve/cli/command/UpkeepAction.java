@@ -3,18 +3,19 @@ package io.varve.cli.command;
 
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.ByteSize;
+import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -29,14 +30,13 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "upkeep",
     description = {
-      "Does what is due: takes the snapshots of all schedules, deletes those that they need not"
-          + " keep",
-      "and those that have expired, and runs the jobs that wait. Made for a timer, and safe to run"
-          + " at",
-      "any time: what is not due is left alone. Where several snapshots were missed, one is taken.",
+      "Takes the scheduled snapshots that are due, applies retention and expiry, updates replicas,"
+          + " and runs pending jobs. Meant for a timer, and safe to run at any time. If several"
+          + " snapshots were missed, one is taken.",
       "",
-      "Each thing that was done is a line. Exit code 0: all is well. 1: something failed, and its",
-      "line says what. 3: nothing failed, but a store is too full for further snapshots.",
+      "Prints one line for each action. Exit code 0: everything that was due happened. 1: something"
+          + " did not, and a line that begins with '!' names it. 3: nothing failed, but a file"
+          + " system is too full for further snapshots.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -48,42 +48,57 @@ import picocli.CommandLine.Parameters;
 final class UpkeepAction extends Action {
   private static final int BETWEEN_SECONDS = 60;
 
-  @Parameters(arity = "0..1", paramLabel = "POOL", description = "this one alone")
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "POOL",
+      description = "only this pool, and the VMs that have a disk in it")
   @Nullable String pool;
 
   @Option(
       names = {"-n", "--dry-run"},
-      description = "changes nothing; tells what would be done")
+      description = "shows what would be done, and changes nothing")
   boolean dryRun;
 
   private final List<UpkeepEvent> events = new ArrayList<>();
   private final Map<Kind, Integer> counts = new EnumMap<>(Kind.class);
 
-  /// Subjects of which the last thing heard is that something failed.
-  private final Set<String> failed = new HashSet<>();
-
   @Override
   void run(Session session) throws Exception {
     session.varve().schedules().run(pool, dryRun, event -> hear(session, event));
     List<JobView> jobs = dryRun ? List.of() : jobs(session);
-    List<JobView> broken = jobs.stream().filter(job -> job.state() == JobState.FAILED).toList();
+    List<JobView> broken =
+        jobs.stream()
+            .filter(job -> job.state() == JobState.FAILED || job.state() == JobState.BLOCKED)
+            .toList();
     broken.forEach(job -> line(session, "! " + JobText.line(session, job)));
+    int code =
+        counts.containsKey(Kind.FAILED) || !broken.isEmpty()
+            ? ExitCode.ERROR
+            : counts.containsKey(Kind.FULL) ? ExitCode.TOO_FULL : ExitCode.OK;
+    // An HTTP client gets no exit code.
     session.answer(
         Shapes.list("events", events.stream().map(UpkeepAction::shape).toList())
-            .with("jobs", jobs.stream().map(JobText::shape).toList()),
-        summary(jobs));
-    session.exitWith(
-        !failed.isEmpty() || !broken.isEmpty()
-            ? ExitCode.ERROR
-            : counts.containsKey(Kind.FULL) ? ExitCode.TOO_FULL : ExitCode.OK);
+            .with("jobs", jobs.stream().map(JobText::shape).toList())
+            .with("ok", code == ExitCode.OK)
+            .with("exitCode", code),
+        summary(jobs, broken.size()));
+    session.exitWith(code);
   }
 
   /// Jobs may take hours. Snapshots are taken on time meanwhile.
   private List<JobView> jobs(Session session) throws Exception {
     Callable<List<JobView>> work =
         () -> {
-          CopyUpkeep.run(session, pool, event -> hear(session, event));
-          return session.varve().jobs().runAll(pool);
+          attempt(
+              session,
+              "replication",
+              () -> CopyUpkeep.run(session, pool, event -> hear(session, event)));
+          List<JobView> jobs = new ArrayList<>();
+          // Pool by pool, so that a damaged one stops no other.
+          for (String each : pool == null ? pools(session) : List.of(pool)) {
+            attempt(session, each, () -> jobs.addAll(session.varve().jobs().runAll(each)));
+          }
+          return jobs;
         };
     FutureTask<List<JobView>> running = new FutureTask<>(work);
     Thread.ofPlatform().name("jobs").start(running);
@@ -98,14 +113,29 @@ final class UpkeepAction extends Action {
     }
   }
 
+  private static List<String> pools(Session session) {
+    return session.varve().pools().list().stream().map(PoolView::name).toList();
+  }
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  private void attempt(Session session, String subject, Step step) throws IOException {
+    try {
+      step.run();
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      hear(
+          session,
+          new UpkeepEvent(Kind.FAILED, subject, List.of(), e.reason(), e.cure(), 0, List.of()));
+    }
+  }
+
   private synchronized void hear(Session session, UpkeepEvent event) {
     events.add(event);
     counts.merge(event.kind(), Math.max(1, event.snapshots().size()), Integer::sum);
-    if (event.kind() == Kind.FAILED) {
-      failed.add(event.subject());
-    } else if (event.kind() == Kind.TAKEN) {
-      failed.remove(event.subject());
-    }
     if (event.kind() != Kind.UNCHANGED) {
       boolean bad = event.kind() == Kind.FAILED || event.kind() == Kind.FULL;
       line(session, (bad ? "! " : "") + event.subject() + ": " + event.text());
@@ -115,26 +145,29 @@ final class UpkeepAction extends Action {
     }
   }
 
-  /// At once, so that a log has the time of each.
+  /// Flushes each line, so that a log records its time.
   private static void line(Session session, String text) {
     session.also(List.of(text));
     session.terminal().flush();
   }
 
-  private String summary(List<JobView> jobs) {
+  private String summary(List<JobView> jobs, int broken) {
     List<String> parts = new ArrayList<>();
     add(parts, Kind.TAKEN, "taken");
     add(parts, Kind.DELETED, "deleted");
     add(parts, Kind.EXPIRED, "expired");
     add(parts, Kind.COPIED, "copied");
     add(parts, Kind.UNCHANGED, "unchanged");
-    add(parts, Kind.FULL, "left out");
+    add(parts, Kind.FULL, "skipped");
     add(parts, Kind.FAILED, "failed");
     long freed =
         events.stream().mapToLong(UpkeepEvent::freedBytes).sum()
             + jobs.stream().mapToLong(JobView::freedBytes).sum();
     if (!jobs.isEmpty()) {
       parts.add(Count.of(jobs.size(), "job") + " run");
+    }
+    if (broken > 0) {
+      parts.add(Count.of(broken, "job") + " failed or blocked");
     }
     if (freed > 0) {
       parts.add(ByteSize.human(freed) + " freed");

@@ -34,7 +34,7 @@ public record Cadence(int count, ChronoUnit unit) {
         };
     if (count < 1 || whole == 0 || whole % count != 0 || count > 366) {
       throw new IllegalArgumentException(
-          "'%d %s' does not divide an hour or a day: write 15min, 30min, 1h, 6h, 12h, 1d or 1w"
+          "'%d %s' does not divide an hour or a day: use 15min, 30min, 1h, 6h, 12h, 1d or 1w"
               .formatted(count, unit.toString().toLowerCase(Locale.ROOT)));
     }
   }
@@ -47,7 +47,7 @@ public record Cadence(int count, ChronoUnit unit) {
     ChronoUnit unit = form.matches() ? unit(form.group(2)) : ChronoUnit.FOREVER;
     if (unit == ChronoUnit.FOREVER) {
       throw new IllegalArgumentException(
-          "'" + text + "' does not tell how often: write 15min, 1h, 6h, 1d, 1w or hourly, daily");
+          "'" + text + "' is not an interval: use 15min, 1h, 6h, 1d, 1w or hourly, daily");
     }
     int count = form.group(1) == null ? 1 : Integer.parseInt(form.group(1));
     if (unit == ChronoUnit.MINUTES && count % 60 == 0 && count > 0) {

@@ -37,7 +37,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   public Keep {
     if (Math.min(Math.min(last, hourly), Math.min(daily, weekly)) < 0
         || Math.min(monthly, yearly) < 0) {
-      throw new IllegalArgumentException("less than no snapshots");
+      throw new IllegalArgumentException("a retention count cannot be negative");
     }
   }
 
@@ -57,7 +57,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
       int place = part.find(at) && part.start() == at ? place(unit(part)) : -1;
       if (place < 0) {
         throw new IllegalArgumentException(
-            "'%s' does not tell what is kept: write 24h,7d,4w,12m for hourly, daily, weekly and monthly ones, or a number for the last ones"
+            "'%s' is not a retention rule: use 24h,7d,4w,12m for hourly, daily, weekly and monthly snapshots, or a number for the last N"
                 .formatted(text));
       }
       String number = part.group("first") == null ? part.group("second") : part.group("first");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
-/// Snapshots that are taken and deleted by the clock, whenever upkeep is run.
+/// When upkeep takes snapshots, and how many it keeps.
 ///
 /// @param keep how many of them stay; with [Keep#NONE] none is taken, also where the pool has a
 ///   schedule
@@ -15,7 +15,7 @@ public record Schedule(
   /// @throws IllegalArgumentException unless the percentage is 1 to 100
   public Schedule {
     if (stopAt < 1 || stopAt > 100) {
-      throw new IllegalArgumentException(stopAt + "% is no part of a store: write 1% to 100%");
+      throw new IllegalArgumentException(stopAt + "% is out of range: use 1% to 100%");
     }
   }
 }

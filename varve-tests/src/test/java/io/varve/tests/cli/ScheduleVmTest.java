@@ -10,10 +10,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Schedules of VMs that run, and of images on external storage.
 class ScheduleVmTest {
@@ -93,6 +96,106 @@ class ScheduleVmTest {
     assertThat(found())
         .contains("VM shop@auto-2026-12-21-1005", "main/other@auto-2026-12-21-1005")
         .doesNotContain("main/root");
+  }
+
+  private long count(String disk) {
+    return varve
+        .ok("snapshot", "list", "-H", disk)
+        .out()
+        .lines()
+        .filter(line -> line.split("\t")[1].startsWith("auto-"))
+        .count();
+  }
+
+  /// Three snapshots that the VM's schedule keeps and the pool's would not.
+  private void threeHoursOfHistory() {
+    varve.ok("schedule", "set", "main", "--keep", "1h", "--stop-at", "100");
+    varve.ok("schedule", "set", "vm:shop", "--keep", "30h", "--stop-at", "100");
+    for (int i = 0; i < 3; i++) {
+      hour();
+    }
+  }
+
+  @Test
+  void excludingOneDiskKeepsTheScheduleOfTheVm() {
+    threeHoursOfHistory();
+    varve.ok("schedule", "set", "main/logs", "--keep", "none");
+    hour();
+    assertThat(count("root")).isEqualTo(4);
+    assertThat(count("logs")).isEqualTo(3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aDamagedVmRecordStopsOnlyThatVmAndLosesNoHistory(boolean fromEarlierVersion)
+      throws IOException {
+    threeHoursOfHistory();
+    if (fromEarlierVersion) {
+      Path notes = folder.resolve("main/varve-upkeep");
+      Files.writeString(notes, Files.readString(notes).replace(" vm=shop", ""));
+    }
+    Files.write(folder.resolve("home/vms/shop"), new byte[fromEarlierVersion ? 0 : 64]);
+    varve.ok("disk", "write", "other", "0", "--pattern", "1", "--length", "4K");
+
+    Cli.Result upkeep = varve.run("upkeep", "--json");
+
+    assertThat(upkeep.code()).isEqualTo(1);
+    assertThat(upkeep.json().at("/ok").asBoolean()).isFalse();
+    assertThat(upkeep.json().at("/events/0/cure").asString())
+        .contains("varve vm remove shop", "varve schedule remove vm:shop");
+    assertThat(found()).contains("main/other@auto-2026-12-21-1305");
+    vm.end();
+    varve.ok("vm", "remove", "shop");
+    assertThat(varve.run("upkeep").out()).contains("! VM shop: no snapshot");
+    varve.ok("schedule", "remove", "vm:shop");
+    hour();
+    assertThat(found())
+        .contains("main/root@auto-2026-12-21-1005", "main/logs@auto-2026-12-21-1105");
+  }
+
+  @Test
+  void aDamagedVmRecordCanBeAddedAgain() throws IOException {
+    threeHoursOfHistory();
+    Files.write(folder.resolve("home/vms/shop"), new byte[] {-1});
+    assertThat(varve.ok("vm", "list").out()).contains("shop");
+    varve.ok("vm", "add", "shop", vm.address());
+    hour();
+    assertThat(count("root")).isEqualTo(4);
+  }
+
+  @Test
+  void damagedVmSchedulesStopNoPool() throws IOException {
+    threeHoursOfHistory();
+    Files.writeString(folder.resolve("home/upkeep/" + new UUID(0, 0)), "");
+    varve.ok("disk", "write", "other", "0", "--pattern", "1", "--length", "4K");
+
+    Cli.Result upkeep = varve.run("upkeep");
+
+    assertThat(upkeep.code()).isEqualTo(1);
+    assertThat(upkeep.out()).contains("! VM schedules", "main/other: took", "1 job");
+    assertThat(count("root")).isEqualTo(4);
+  }
+
+  @Test
+  void aVmInTwoPoolsIsTakenWholeByTheUpkeepOfOne() throws IOException {
+    varve.ok("pool", "create", "fast", folder.resolve("fast").toString());
+    varve.ok("disk", "create", "fast/wal", "1M");
+    TestVm two = new TestVm("two", file("other"), file("wal"));
+    try {
+      varve.ok("vm", "add", "db", two.address());
+      varve.ok("schedule", "set", "fast", "--keep", "1h", "--quiesce", "--stop-at", "100");
+      hour();
+      assertThat(count("other")).as("its pool has no schedule").isZero();
+      varve.ok("schedule", "set", "vm:db", "--keep", "30h", "--stop-at", "100");
+      for (int i = 0; i < 2; i++) {
+        varve.ok("upkeep", "fast");
+        now = now.plus(Duration.ofHours(1));
+      }
+      assertThat(count("other")).isEqualTo(2);
+      assertThat(count("wal")).isEqualTo(3);
+    } finally {
+      two.end();
+    }
   }
 
   @Test

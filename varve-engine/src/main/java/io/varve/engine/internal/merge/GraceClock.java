@@ -3,7 +3,9 @@ package io.varve.engine.internal.merge;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DeletedRow;
+import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -13,13 +15,12 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Tells whether the time of deleted snapshots is over beyond doubt. One that is over for more than
-/// a day has either not been collected for long, or the clock is ahead: all of them wait for a day
-/// then, in which a person can set the clock right.
+/// Checks the clock before undelete periods end. If one ended more than a day ago, or upkeep saw
+/// the clock jump over it, the clock may be ahead. All of them then wait for a day.
 final class GraceClock {
   static final String IN_DOUBT =
-      "deleted snapshots whose time was over long ago wait for another day, should the clock be"
-          + " wrong; 'varve pool collect %s --now' frees them at once";
+      "deleted snapshots stay for another day in case the clock is wrong;"
+          + " 'varve pool collect %s --now' frees them at once";
 
   private static final Duration DOUBT = Duration.ofDays(1);
   private static final String KIND = "clock";
@@ -41,13 +42,20 @@ final class GraceClock {
         rows.stream()
             .anyMatch(row -> Instant.ofEpochMilli(row.untilMillis()).plus(DOUBT).isBefore(now));
     Instant since;
+    ClockWatch clock;
     try {
-      since = notes.read().get(KIND, ID).time(SINCE);
+      Notes noted = notes.read();
+      since = noted.get(KIND, ID).time(SINCE);
+      clock = ClockWatch.of(noted);
     } catch (VarveException _) {
       // Notes of a newer version, or damaged ones.
       return !late;
     }
-    if (!late) {
+    boolean jumped =
+        rows.stream()
+            .map(row -> Instant.ofEpochMilli(row.untilMillis()))
+            .anyMatch(until -> !until.isAfter(now) && clock.doubts(until, now));
+    if (!late && !jumped) {
       if (since != null) {
         note(null);
       }
@@ -57,7 +65,7 @@ final class GraceClock {
       note(now);
       return false;
     }
-    return !since.plus(DOUBT).isAfter(now);
+    return !jumped && !since.plus(DOUBT).isAfter(now);
   }
 
   private void note(@Nullable Instant since) throws IOException {

@@ -33,6 +33,9 @@ public final class Notes {
     if (lines.isEmpty() || !lines.getFirst().strip().equals(HEADER)) {
       throw new IllegalArgumentException("it does not begin with '" + HEADER + "'");
     }
+    if (text.indexOf('\0') >= 0) {
+      throw new IllegalArgumentException("it contains zero bytes");
+    }
     for (String line : lines.subList(1, lines.size())) {
       String[] parts = line.strip().split("\\s+");
       if (parts.length < 2) {

@@ -11,7 +11,9 @@ import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -69,20 +71,20 @@ public final class NotesFile {
   ///
   /// @throws DamagedException if the file is none
   public Notes read() throws IOException {
-    String text;
     try {
-      text = Files.readString(file);
+      return Notes.parse(Files.readString(file));
     } catch (NoSuchFileException _) {
       return new Notes();
-    }
-    try {
-      return Notes.parse(text);
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException | CharacterCodingException e) {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
-          file + " does not hold schedules: " + e.getMessage(),
-          "Use a newer Varve if one has written it, or move the file away and set the schedules"
-              + " anew.",
+          "%s is damaged or from a newer Varve: %s"
+              .formatted(file, e instanceof IOException ? "it is not UTF-8" : e.getMessage()),
+          "Restore it from a backup, or move it away and set the schedules and replicas again: mv %s %s"
+              .formatted(
+                  ShellWord.of(file),
+                  ShellWord.of(
+                      context.config().home().resolve("damaged-upkeep-" + site.row().id()))),
           e);
     }
   }

@@ -3,35 +3,40 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
-import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
-/// Deletes what schedules need not keep, and what has expired.
+/// Deletes the snapshots that retention does not keep, and those that have expired.
 final class DeletePast {
   private static final int NAMED = 6;
 
@@ -49,116 +54,155 @@ final class DeletePast {
     this.dryRun = dryRun;
   }
 
-  /// The snapshots of one moment on all disks of a unit.
-  private record Moment(String name, Instant taken, Map<Resolver.Found, Shown> on) {}
-
-  /// Those that a schedule took and still owns: a person who gives one a name wants to keep it.
-  /// With the time that the clock showed then. Their own never goes back, also where a clock is set
-  /// right that was ahead.
-  static List<Shown> scheduled(Notes noted, List<Shown> all) {
-    return all.stream()
-        .flatMap(each ->
-            noted.find(PoolNotes.SNAPSHOT, each.id()).stream()
-                .filter(note -> note.flag("scheduled") && note.text("name").equals(each.name()))
-                .map(note -> each.at(note.time("at"))))
-        .toList();
-  }
-
-  void ofSchedule(Unit unit, Instant now) throws IOException {
+  /// Applies a unit's retention. A snapshot of several disks stays on all of them while one of them
+  /// keeps it.
+  ///
+  /// @param clocks by pool id
+  void ofSchedule(Unit unit, Retention retention, Map<UUID, ClockWatch> clocks, Instant now)
+      throws IOException {
     if (unit.schedule().keep().isNone()) {
       return;
     }
-    Map<String, Moment> moments = new LinkedHashMap<>();
+    List<Keep> rules = retention.rules(unit);
+    Cadence every = unit.schedule().every();
+    Map<Resolver.Found, List<Shown>> past = new LinkedHashMap<>();
+    Set<String> kept = new HashSet<>();
+    Set<String> postponed = new TreeSet<>();
+    Duration wait = Duration.ZERO;
     for (Resolver.Found disk : unit.disks()) {
-      Notes noted = notes.read(disk.site());
-      for (Shown each : scheduled(noted, Shown.of(context, varve, noted, disk))) {
-        moments
-            .computeIfAbsent(
-                each.name(), name -> new Moment(name, each.taken(), new LinkedHashMap<>()))
-            .on
-            .put(disk, each);
+      List<Shown> all = new ArrayList<>(retention.managed(unit, disk));
+      Set<UUID> expendable = retention.expendable(all, rules, every, now);
+      all.stream()
+          .filter(each -> each.needed() || !expendable.contains(each.id()))
+          .forEach(each -> kept.add(each.name()));
+      ClockWatch clock = Objects.requireNonNull(clocks.get(disk.site().row().id()));
+      for (ClockWatch.Jump jump : Retention.jumps(clock, every)) {
+        // What the rules kept before the jump stays until the new time is trusted.
+        Set<UUID> before = retention.expendable(all, rules, every, jump.from());
+        for (Shown each : all) {
+          if (!each.taken().isAfter(jump.from())
+              && expendable.contains(each.id())
+              && !before.contains(each.id())) {
+            postponed.add(each.name());
+            wait = wait.compareTo(jump.remaining()) < 0 ? jump.remaining() : wait;
+          }
+        }
       }
+      all.sort(Comparator.comparing(Shown::taken));
+      past.put(disk, all);
     }
-    List<Moment> past =
-        unit.schedule()
-            .keep()
-            .past(List.copyOf(moments.values()), Moment::taken, now, context.config().zone());
-    Map<Resolver.Found, List<Shown>> byDisk = new LinkedHashMap<>();
-    String why = "more than its schedule keeps (" + unit.schedule().keep() + ")";
-    for (Moment moment : past) {
-      if (moment.on.values().stream().anyMatch(Shown::needed)) {
-        continue;
-      }
-      boolean inside = moment.on.keySet().stream().noneMatch(disk -> disk.site().virtual());
-      if (unit.vm() != null && inside && moment.on.size() == unit.disks().size()) {
-        deleteOfVm(unit.vm(), unit.label(), moment.name, Kind.DELETED, why);
-      } else {
-        moment.on.forEach(
-            (disk, each) -> byDisk.computeIfAbsent(disk, _ -> new ArrayList<>()).add(each));
-      }
+    postponed.removeAll(kept);
+    postpone(
+        unit.label(),
+        List.copyOf(postponed),
+        "for another "
+            + Count.of(Math.ceilDiv(wait.toSeconds(), Duration.ofHours(1).toSeconds()), "hour"));
+    past.values()
+        .forEach(all ->
+            all.removeIf(each -> kept.contains(each.name()) || postponed.contains(each.name())));
+
+    String why = "beyond retention (" + unit.schedule().keep() + ")";
+    VmView vm = unit.vm();
+    if (vm != null
+        && unit.isVm()
+        && unit.disks().size() == Unit.disksOf(vm).size()
+        && unit.disks().stream().noneMatch(disk -> disk.site().virtual())) {
+      deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
     }
-    for (Map.Entry<Resolver.Found, List<Shown>> each : byDisk.entrySet()) {
-      delete(Unit.address(each.getKey()), each.getValue(), Kind.DELETED, why);
+    past.forEach((disk, each) -> delete(Unit.address(disk), each, Kind.DELETED, why));
+  }
+
+  private void postpone(String subject, List<String> names, String howLong) {
+    if (!names.isEmpty()) {
+      events.add(
+          Kind.NOTE,
+          subject,
+          names,
+          "the clock jumped or the host was off; keeping %s %s: %s"
+              .formatted(Count.of(names.size(), "snapshot"), howLong, named(names)));
     }
   }
 
-  /// Some VMs that run can delete a snapshot inside their images only from all of them at once.
-  private void deleteOfVm(String vm, String label, String name, Kind kind, String why) {
-    delete(label, List.of(name), kind, why, () -> varve.vms().delete(vm, name, null).values());
+  /// Deletes through the VM the snapshots that are in all of these lists, and removes them from the
+  /// lists. A running VM may be able to delete a compute snapshot only from all its disks at once.
+  private void deleteOnAll(String vm, List<List<Shown>> disks, Kind kind, String why) {
+    for (String name : disks.getFirst().stream().map(Shown::name).toList()) {
+      if (disks.stream().allMatch(of -> of.stream().anyMatch(each -> each.name().equals(name)))) {
+        delete(
+            "VM " + vm,
+            List.of(name),
+            kind,
+            why,
+            () -> varve.vms().delete(vm, name, null).values());
+        disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
+      }
+    }
   }
 
   void expired(PoolSite site, ClockWatch clock) throws IOException {
     Notes noted = notes.read(site);
-    Set<UUID> ids = new HashSet<>();
+    Instant now = Objects.requireNonNull(clock.last());
+    Map<String, Instant> expired = new HashMap<>();
+    Set<String> disks = new HashSet<>();
     for (Note note : noted.all(PoolNotes.SNAPSHOT)) {
       Instant expires = note.time("expires");
-      UUID id = Note.uuid(note.id());
-      if (id != null && expires != null && clock.isPast(expires)) {
-        ids.add(id);
+      if (expires != null && !expires.isAfter(now)) {
+        expired.put(note.id(), expires);
+        disks.add(note.text("disk"));
+      } else if (expires == null && !note.text("expires").isEmpty()) {
+        events.failed(
+            site.row().name(),
+            "snapshot %s has an invalid expiry time: %s".formatted(note.id(), note.text("expires")),
+            "Set it again: varve snapshot set DISK@NAME --expires TIME");
       }
     }
-    if (ids.isEmpty()) {
+    if (expired.isEmpty()) {
       return;
     }
     Map<String, List<Shown>> past = new LinkedHashMap<>();
     for (DiskRow disk : context.read(tx -> tx.disksOfPool(site.row().id()))) {
       Resolver.Found found = new Resolver.Found(site, disk);
-      List<Shown> all = new ArrayList<>(Shown.of(context, varve, noted, found));
-      all.removeIf(each -> !ids.contains(each.id()) || each.needed());
-      past.put(found.address(), all);
+      List<Shown> due = new ArrayList<>();
+      List<String> postponed = new ArrayList<>();
+      // An image is opened only if it has an expired snapshot.
+      if (site.virtual() || disks.contains(disk.id().toString())) {
+        events.attempt(
+            found.address(),
+            "expired snapshots were not deleted",
+            () -> {
+              for (Shown each : Shown.of(context, varve, noted, found)) {
+                Instant expires = expired.get(each.id().toString());
+                if (expires == null || each.needed()) {
+                  continue;
+                }
+                if (clock.doubts(expires)) {
+                  postponed.add(each.name());
+                } else {
+                  due.add(each);
+                }
+              }
+            });
+      }
+      postpone(found.address(), postponed, "for up to another day");
+      past.put(found.address(), due);
     }
     if (!site.virtual()) {
-      expiredOfVms(past);
-    }
-    past.forEach((disk, each) -> {
-      if (!each.isEmpty()) {
-        delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired");
-      }
-    });
-  }
-
-  /// Deletes what has expired on all disks of a VM, and takes it from the lists.
-  private void expiredOfVms(Map<String, List<Shown>> past) {
-    for (VmView vm : varve.vms().list()) {
-      List<List<Shown>> disks =
-          vm.disks().stream()
-              .map(VmDiskView::disk)
-              .filter(Objects::nonNull)
-              .map(disk -> past.getOrDefault(disk, List.of()))
-              .toList();
-      if (disks.size() < 2) {
-        continue;
-      }
-      for (String name : disks.getFirst().stream().map(Shown::name).toList()) {
-        if (disks.stream().allMatch(of -> of.stream().anyMatch(each -> each.name().equals(name)))) {
-          deleteOfVm(vm.name(), "VM " + vm.name(), name, Kind.EXPIRED, "expired");
-          disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
+      for (VmView vm : varve.vms().list()) {
+        List<List<Shown>> ofVm =
+            Unit.disksOf(vm).stream().map(disk -> past.getOrDefault(disk, List.of())).toList();
+        if (ofVm.size() > 1) {
+          deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
         }
       }
     }
+    past.forEach(
+        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired"));
   }
 
   private void delete(DiskAddress disk, List<Shown> past, Kind kind, String why) {
+    if (past.isEmpty()) {
+      return;
+    }
     List<String> names = past.stream().map(Shown::name).toList();
     delete(
         disk.toString(),
@@ -175,19 +219,20 @@ final class DeletePast {
       String why,
       Supplier<Collection<DeleteOutcome>> work) {
     String text =
-        "%s %s: %s"
+        "%s %s, %s: %s"
             .formatted(
-                dryRun ? "would delete" : "deleted", Count.of(names.size(), "snapshot"), why);
-    text += ": " + named(names);
+                dryRun ? "would delete" : "deleted",
+                Count.of(names.size(), "snapshot"),
+                why,
+                named(names));
     if (dryRun) {
       events.add(kind, subject, names, text);
       return;
     }
-    try {
-      events.deleted(kind, subject, names, text, work.get());
-    } catch (VarveException e) {
-      events.failed(subject, "old snapshots could not be deleted: " + e.reason(), e.cure());
-    }
+    events.attempt(
+        subject,
+        "old snapshots could not be deleted",
+        () -> events.deleted(kind, subject, names, text, work.get()));
   }
 
   private static String named(List<String> names) {
@@ -196,8 +241,8 @@ final class DeletePast {
     return names.size() <= NAMED ? some : some + " and %d more".formatted(names.size() - NAMED);
   }
 
-  /// Forgets what was noted of snapshots that are gone. A deleted disk that can come back still has
-  /// layers, and keeps its notes.
+  /// Removes the records of snapshots that no longer exist. A deleted disk that can be undeleted
+  /// still has layers, and keeps its records.
   void tidy(PoolSite site) throws IOException {
     UUID pool = site.row().id();
     Notes noted = notes.read(site);

@@ -19,7 +19,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /// The notes of pools as schedules use them.
 ///
@@ -29,14 +28,15 @@ import org.jspecify.annotations.Nullable;
 ///   `quiesce` |
 /// | `seen` | of a disk | `at`: when its schedule was last seen to |
 /// | `making` | of a disk | `name`, `at`: a snapshot that a schedule is about to take |
-/// | `snapshot` | of a snapshot | `disk`; `name`, `at`, `scheduled` of one that a schedule took;
+/// | `snapshot` | of a snapshot | `disk`; `name`, `at`, `scheduled`, `vm` of one that a schedule took;
 ///   `expires`, `text` |
 final class PoolNotes {
-  static final String SCHEDULE = "schedule";
+  static final String SCHEDULE = NotesFile.SCHEDULE;
   static final String SEEN = "seen";
   static final String MAKING = "making";
   static final String SNAPSHOT = "snapshot";
   static final String POOL = "pool";
+  static final String VM = "vm";
 
   private final Context context;
 
@@ -61,6 +61,10 @@ final class PoolNotes {
       known.put(pool, notes);
     }
     return notes;
+  }
+
+  void reload(PoolSite site) {
+    known.remove(site.row().id());
   }
 
   <T> T change(PoolSite site, NotesFile.Change<T> change) throws IOException {
@@ -101,17 +105,13 @@ final class PoolNotes {
         .with("quiesce", schedule.quiesce() ? "yes" : null);
   }
 
-  /// Null where the note is none that this version understands.
-  static @Nullable Schedule schedule(Note note, ScheduleSubject subject) {
-    try {
-      return new Schedule(
-          subject,
-          Keep.parse(note.text("keep")),
-          Cadence.parse(note.text("every")),
-          note.number("stop", Schedule.USUAL_STOP),
-          note.flag("quiesce"));
-    } catch (IllegalArgumentException _) {
-      return null;
-    }
+  /// @throws IllegalArgumentException if this version cannot parse it
+  static Schedule schedule(Note note, ScheduleSubject subject) {
+    return new Schedule(
+        subject,
+        Keep.parse(note.text("keep")),
+        Cadence.parse(note.text("every")),
+        note.number("stop", Schedule.USUAL_STOP),
+        note.flag("quiesce"));
   }
 }

@@ -9,7 +9,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
 import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -21,19 +20,20 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.model.VmDiskView;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Schedules, and what people note of snapshots.
+/// Schedules, and the descriptions and expiry times of snapshots.
 public final class SchedulesImpl implements Schedules {
   private final Context context;
   private final Varve varve;
@@ -91,47 +91,81 @@ public final class SchedulesImpl implements Schedules {
             subject + " has no schedule",
             "List the schedules: varve schedule list.");
       }
-      // First, since another schedule may count for the disks once this one is gone.
-      new PoolNotes(context).change(disks(subject), SchedulesImpl::leaveToPeople);
+      // First, because another schedule may apply to the disks once this one is gone.
+      release(subject);
       place.file.change(all -> all.remove(PoolNotes.SCHEDULE, place.id));
       return true;
     });
   }
 
-  private static void leaveToPeople(Notes noted, Resolver.Found disk) {
-    String id = disk.disk().id().toString();
-    for (Note note : noted.all(PoolNotes.SNAPSHOT)) {
-      if (note.flag("scheduled") && note.text("disk").equals(id)) {
-        noted.put(note.with("scheduled", null).with("name", null).with("at", null));
+  /// Turns the snapshots of a schedule into manual ones.
+  private void release(ScheduleSubject subject) throws IOException {
+    PoolNotes read = new PoolNotes(context);
+    Units units = Units.resolve(context, read, varve.vms());
+    Retention retention = new Retention(context, varve, read, units);
+    boolean vm = subject.kind() == ScheduleSubject.Kind.VM;
+    boolean untraceable =
+        vm
+            && units.withoutDisks().containsKey(subject.name())
+            && !retention.hasClaims(subject.name());
+    Set<String> disks = new HashSet<>();
+    Set<String> snapshots = new HashSet<>();
+    if (subject.kind() == ScheduleSubject.Kind.DISK) {
+      disks.add(place(subject).id.toString());
+    }
+    for (Unit unit : units.all()) {
+      Schedule schedule = unit.schedule();
+      for (Resolver.Found disk : unit.disks()) {
+        if (schedule.subject().equals(subject)) {
+          disks.add(disk.disk().id().toString());
+        } else if (untraceable && unit.is(ScheduleSubject.Kind.POOL) && !schedule.keep().isNone()) {
+          // What the pool's rule would delete has been kept for this VM.
+          retention
+              .expendable(
+                  retention.managed(unit, disk),
+                  List.of(schedule.keep()),
+                  schedule.every(),
+                  context.config().clock().instant())
+              .forEach(id -> snapshots.add(id.toString()));
+        }
+      }
+    }
+    Predicate<Note> released =
+        note ->
+            note.flag("scheduled")
+                && (disks.contains(note.text("disk"))
+                    || snapshots.contains(note.id())
+                    || (vm && note.text(PoolNotes.VM).equals(subject.name())));
+    for (PoolSite site : units.sites()) {
+      if (read.read(site).all(PoolNotes.SNAPSHOT).stream().anyMatch(released)) {
+        read.change(
+            site,
+            noted -> {
+              noted.all(PoolNotes.SNAPSHOT).stream()
+                  .filter(released)
+                  .forEach(note ->
+                      noted.put(
+                          note.with("scheduled", null)
+                              .with("name", null)
+                              .with("at", null)
+                              .with(PoolNotes.VM, null)));
+              return true;
+            });
       }
     }
   }
 
-  /// The disks for which a schedule counts.
-  private List<Resolver.Found> disks(ScheduleSubject subject) throws IOException {
-    PoolNotes read = new PoolNotes(context);
-    return switch (subject.kind()) {
-      case DISK -> List.of(resolver.disk(DiskAddress.parseDisk(subject.name())));
-      case POOL ->
-          new Units(context, read, varve.vms())
-              .of(Units.sites(context, subject.name())).stream()
-                  .filter(unit -> unit.schedule().subject().equals(subject))
-                  .flatMap(unit -> unit.disks().stream())
-                  .toList();
-      case VM -> {
-        List<Resolver.Found> disks = new ArrayList<>();
-        for (VmDiskView each : varve.vms().show(subject.name()).disks()) {
-          String address = each.disk();
-          if (address != null) {
-            Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(address));
-            if (read.read(disk.site()).find(PoolNotes.SCHEDULE, disk.disk().id()).isEmpty()) {
-              disks.add(disk);
-            }
-          }
-        }
-        yield disks;
-      }
-    };
+  @Override
+  public List<String> unreadable() {
+    return Problems.guard(() -> {
+      Units units = Units.resolve(context, new PoolNotes(context), varve.vms());
+      Set<String> listed = new HashSet<>();
+      units.schedules().forEach(each -> listed.add(each.subject().toString()));
+      return units.problems().stream()
+          .filter(each -> !listed.contains(each.subject()))
+          .map(each -> each.subject() + ": " + each.text())
+          .toList();
+    });
   }
 
   @Override
@@ -142,9 +176,9 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard) {
     Problems.guard(() -> {
-      List<PoolSite> sites = Units.sites(context, pool);
+      PoolSite only = pool == null ? null : resolver.pool(pool);
       PoolNotes read = new PoolNotes(context);
-      new UpkeepRun(context, varve, read, new Events(heard), dryRun).run(sites);
+      new UpkeepRun(context, varve, read, new Events(heard), dryRun).run(only);
       return true;
     });
   }
@@ -160,7 +194,7 @@ public final class SchedulesImpl implements Schedules {
     if (when != null && !when.isAfter(context.config().clock().instant())) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "'" + snapshot + "' cannot expire at " + when + ": that is over",
+          "'" + snapshot + "' cannot expire at " + when + ": that time has passed",
           "To delete it now: varve snapshot delete " + snapshot + ".");
     }
     change(snapshot, note -> note.with("expires", when));

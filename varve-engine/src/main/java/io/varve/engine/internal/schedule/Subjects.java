@@ -7,7 +7,9 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
@@ -22,10 +24,17 @@ import java.util.stream.Collectors;
 final class Subjects {
   private final Resolver resolver;
   private final Varve varve;
+  private final NotesFile home;
 
   Subjects(Context context, Varve varve) {
     this.resolver = new Resolver(context);
     this.varve = varve;
+    this.home = NotesFile.ofHome(context);
+  }
+
+  /// The unambiguous form of a subject on the command line.
+  static String argument(ScheduleSubject subject) {
+    return subject.kind().name().toLowerCase(Locale.ROOT) + ":" + subject.name();
   }
 
   ScheduleSubject find(String text) {
@@ -35,7 +44,7 @@ final class Subjects {
       return switch (text.substring(0, colon).toLowerCase(Locale.ROOT)) {
         case "pool" -> pool(name);
         case "disk" -> disk(name);
-        case "vm" -> vm(name);
+        case "vm" -> vmOrSchedule(name);
         default -> throw none(text);
       };
     }
@@ -52,7 +61,7 @@ final class Subjects {
               case VM -> vm(text);
             });
       } catch (NotFoundException _) {
-        // Of another kind, then.
+        // Try the next kind.
       }
     }
     if (found.isEmpty()) {
@@ -70,7 +79,7 @@ final class Subjects {
                   found.stream()
                       .map(each -> "a " + word(each))
                       .collect(Collectors.joining(" and "))),
-          "Say which: "
+          "Specify which one: "
               + found.stream()
                   .map(each -> word(each).toLowerCase(Locale.ROOT) + ":" + text)
                   .collect(Collectors.joining(" or "))
@@ -102,7 +111,18 @@ final class Subjects {
     return new ScheduleSubject(Kind.DISK, resolver.disk(DiskAddress.parseDisk(name)).address());
   }
 
-  /// A name that no VM can have is none of a VM.
+  /// The schedule of a VM that is no longer registered can still be removed.
+  private ScheduleSubject vmOrSchedule(String name) {
+    try {
+      return vm(name);
+    } catch (NotFoundException e) {
+      if (Problems.guard(home::read).find(NotesFile.SCHEDULE, name).isEmpty()) {
+        throw e;
+      }
+      return new ScheduleSubject(Kind.VM, name);
+    }
+  }
+
   private ScheduleSubject vm(String name) {
     if (name.indexOf('/') >= 0) {
       throw none(name);

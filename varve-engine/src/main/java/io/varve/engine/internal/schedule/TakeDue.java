@@ -3,6 +3,7 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
+import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
@@ -13,28 +14,37 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Takes the snapshots that are due. Order:
+/// Takes the snapshots that are due, in three steps:
 ///
-/// 1. a note of each that is about to be taken, with its name
-/// 2. the snapshots
-/// 3. notes that they are the schedule's
+/// 1. Record the name of each snapshot that is about to be taken.
+/// 2. Take the snapshots.
+/// 3. Record that they belong to their schedule.
 ///
-/// A run that died after 1 left notes by which the next one knows what is the schedule's.
+/// After a crash, the next run uses the records of step 1 to complete step 3.
 final class TakeDue {
   private static final DateTimeFormatter NAME =
       DateTimeFormatter.ofPattern("'auto-'yyyy-MM-dd-HHmm");
@@ -51,8 +61,8 @@ final class TakeDue {
     this.events = events;
   }
 
-  /// When a disk's next snapshot is due. Null, which is at once, where none was taken yet, and
-  /// where the last one is from the future: the clock was wrong then, or is.
+  /// When a disk's next snapshot is due. Null means now: none was taken yet, or the last one has a
+  /// time in the future.
   static @Nullable Instant next(
       Unit unit, Notes noted, Resolver.Found disk, Instant now, ZoneId zone) {
     Instant last = noted.get(PoolNotes.SEEN, disk.disk().id()).time("at");
@@ -78,128 +88,218 @@ final class TakeDue {
     return false;
   }
 
-  void run(List<Unit> units, Instant now) throws IOException {
-    Map<UUID, String> names = new LinkedHashMap<>();
-    List<Resolver.Found> disks = new ArrayList<>();
-    for (Unit unit : units) {
-      String name = freeName(unit, now);
-      unit.disks().forEach(disk -> names.put(disk.disk().id(), name));
-      disks.addAll(unit.disks());
+  /// Units that get one snapshot together.
+  private record Batch(List<Unit> units, List<Resolver.Found> disks, String name) {
+    @Nullable VmView vm() {
+      return units.size() > 1 || units.getFirst().isVm() ? units.getFirst().vm() : null;
     }
-    notes.change(
-        disks,
-        (noted, disk) ->
-            noted.put(
-                Note.of(PoolNotes.MAKING, disk.disk().id())
-                    .with("name", names.get(disk.disk().id()))
-                    .with("at", now)));
-    Map<UUID, UUID> taken = new LinkedHashMap<>();
-    List<Resolver.Found> seen = new ArrayList<>();
-    for (Unit unit : units) {
-      try {
-        take(unit, String.valueOf(names.get(unit.disks().getFirst().disk().id())), taken);
-        seen.addAll(unit.disks());
-      } catch (VarveException e) {
-        events.failed(unit.label(), "no snapshot: " + e.reason(), e.cure());
+
+    String label() {
+      VmView vm = vm();
+      return vm == null ? disks.getFirst().address() : "VM " + vm.name();
+    }
+  }
+
+  void run(List<Unit> units, Instant now) {
+    List<Batch> batches = batches(units, now);
+    Map<UUID, Note> making = new HashMap<>();
+    for (Batch batch : batches) {
+      for (Unit unit : batch.units) {
+        String vm = unit.is(ScheduleSubject.Kind.VM) ? unit.schedule().subject().name() : null;
+        for (Resolver.Found disk : unit.disks()) {
+          making.put(
+              disk.disk().id(),
+              Note.of(PoolNotes.MAKING, disk.disk().id())
+                  .with("name", batch.name)
+                  .with("at", now)
+                  .with(PoolNotes.VM, vm));
+        }
       }
     }
-    notes.change(
-        disks,
+    List<Resolver.Found> recorded =
+        record(
+            batches.stream().flatMap(batch -> batch.disks.stream()).toList(),
+            "no snapshots",
+            (noted, disk) -> noted.put(Objects.requireNonNull(making.get(disk.disk().id()))));
+    Set<Resolver.Found> ready = new HashSet<>(recorded);
+    Map<String, UUID> taken = new HashMap<>();
+    Set<Resolver.Found> done = new HashSet<>();
+    for (Batch batch : batches) {
+      if (ready.containsAll(batch.disks)
+          && events.attempt(batch.label(), "no snapshot", () -> take(batch, taken))) {
+        done.addAll(batch.disks);
+      }
+    }
+    // A failed snapshot may exist all the same, so its record stays for the next run to settle.
+    record(
+        recorded.stream().filter(done::contains).toList(),
+        "new snapshots were not recorded",
         (noted, disk) -> {
           UUID id = disk.disk().id();
+          UUID snapshot = taken.get(disk.address());
+          if (snapshot != null) {
+            noted.put(scheduled(snapshot, Objects.requireNonNull(making.get(id))));
+          }
           noted.remove(PoolNotes.MAKING, id);
-          if (taken.get(id) != null) {
-            noted.put(scheduled(taken.get(id), id, String.valueOf(names.get(id)), now));
-          }
-          if (seen.contains(disk)) {
-            noted.put(Note.of(PoolNotes.SEEN, id).with("at", now));
-          }
+          noted.put(Note.of(PoolNotes.SEEN, id).with("at", now));
         });
   }
 
-  private static Note scheduled(UUID snapshot, UUID disk, String name, Instant at) {
-    return Note.of(PoolNotes.SNAPSHOT, snapshot)
-        .with("scheduled", "yes")
-        .with("disk", disk)
-        .with("name", name)
-        .with("at", at);
+  /// Changes the notes of disks, in one write for each pool. Returns the disks whose pool
+  /// succeeded.
+  private List<Resolver.Found> record(
+      List<Resolver.Found> disks, String consequence, PoolNotes.Change change) {
+    List<Resolver.Found> recorded = new ArrayList<>();
+    disks.stream()
+        .collect(Collectors.groupingBy(disk -> disk.site().row().name()))
+        .forEach((pool, ofPool) -> {
+          if (events.attempt(pool, consequence, () -> notes.change(ofPool, change))) {
+            recorded.addAll(ofPool);
+          }
+        });
+    return recorded;
   }
 
-  private String freeName(Unit unit, Instant now) {
+  /// The disks of a VM that are due get one atomic snapshot, whichever schedules they have.
+  private List<Batch> batches(List<Unit> units, Instant now) {
+    Map<Object, List<Unit>> groups = new LinkedHashMap<>();
+    for (Unit unit : units) {
+      VmView vm = unit.vm();
+      boolean joins = vm != null && vm.status() != VmStatus.UNREACHABLE && unit.isVirtual();
+      groups
+          .computeIfAbsent(vm != null && joins ? vm.name() : unit, _ -> new ArrayList<>())
+          .add(unit);
+    }
+    List<Batch> batches = new ArrayList<>();
+    for (List<Unit> group : groups.values()) {
+      List<Resolver.Found> disks = group.stream().flatMap(unit -> unit.disks().stream()).toList();
+      batches.add(new Batch(group, disks, freeName(disks, now)));
+    }
+    return batches;
+  }
+
+  private static Note scheduled(UUID snapshot, Note making) {
+    return new Note(PoolNotes.SNAPSHOT, snapshot.toString(), making.values())
+        .with("scheduled", "yes")
+        .with("disk", making.id());
+  }
+
+  private String freeName(List<Resolver.Found> disks, Instant now) {
     return AutomaticNames.free(
         NAME.format(now.atZone(context.config().zone())),
         name ->
             context.read(tx ->
-                unit.disks().stream()
-                    .anyMatch(disk -> tx.snapshot(disk.disk().id(), name).isPresent())));
+                disks.stream().anyMatch(disk -> tx.snapshot(disk.disk().id(), name).isPresent())));
   }
 
-  private void take(Unit unit, String name, Map<UUID, UUID> taken) {
-    if (unit.disks().stream().allMatch(disk -> Rest.isUnchanged(varve, Unit.address(disk)))) {
-      events.add(
-          Kind.UNCHANGED, unit.label(), List.of(), "nothing has changed since its last snapshot");
+  /// @param taken receives the id of each new snapshot, by disk address
+  private void take(Batch batch, Map<String, UUID> taken) {
+    if (batch.disks.stream().allMatch(disk -> Rest.isUnchanged(varve, Unit.address(disk)))) {
+      events.add(Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
       return;
     }
-    if (unit.vm() == null) {
-      DiskAddress disk = Unit.address(unit.disks().getFirst());
-      note(varve.snapshots().create(disk, name, SnapshotKindChoice.AUTO), unit, taken);
+    VmView vm = batch.vm();
+    Set<DiskAddress> excluded = new HashSet<>();
+    if (vm != null) {
+      Unit.disksOf(vm).forEach(disk -> excluded.add(DiskAddress.parse(disk)));
+      batch.disks.forEach(disk -> excluded.remove(Unit.address(disk)));
+    }
+    if (vm != null && (excluded.isEmpty() || batch.units.getFirst().isVirtual())) {
+      takeVm(batch, vm, excluded).forEach(view -> taken.put(view.disk(), view.id()));
     } else {
-      boolean quiesce = unit.schedule().quiesce() && unit.runs();
-      for (SnapshotView view : takeVm(unit.vm(), name, quiesce)) {
-        note(view, unit, taken);
+      for (Resolver.Found disk : batch.disks) {
+        taken.put(
+            disk.address(),
+            varve.snapshots().create(Unit.address(disk), batch.name, SnapshotKindChoice.AUTO).id());
+      }
+      if (vm != null
+          && vm.status() == VmStatus.RUNNING
+          && (batch.disks.size() > 1 || wantsQuiesce(batch))) {
+        events.failed(
+            batch.label(),
+            "@%s is neither atomic nor quiesced: on external storage that needs all disks of the VM"
+                .formatted(batch.name),
+            "Give all its disks the same schedule: varve schedule list");
       }
     }
-    events.add(Kind.TAKEN, unit.label(), List.of(name), "took @" + name);
+    events.add(Kind.TAKEN, batch.label(), List.of(batch.name), "took @" + batch.name);
   }
 
-  private List<SnapshotView> takeVm(String vm, String name, boolean quiesce) {
+  private static boolean wantsQuiesce(Batch batch) {
+    return batch.units.stream().anyMatch(unit -> unit.schedule().quiesce());
+  }
+
+  private List<SnapshotView> takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded) {
+    boolean quiesce = wantsQuiesce(batch) && vm.status() == VmStatus.RUNNING;
+    VmSnapshotOutcome outcome;
     try {
-      return varve.vms().snapshot(vm, name, new VmSnapshotSpec(quiesce, false)).disks();
-    } catch (AlreadyExistsException | BusyException e) {
+      outcome =
+          varve.vms().snapshot(vm.name(), batch.name, new VmSnapshotSpec(quiesce, false), excluded);
+    } catch (AlreadyExistsException | BusyException | CancelledException e) {
       throw e;
     } catch (VarveException e) {
       if (!quiesce) {
         throw e;
       }
-      List<SnapshotView> plain = varve.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN).disks();
-      events.add(Kind.NOTE, "VM " + vm, List.of(name), "its guest was not quiesced: " + e.reason());
-      return plain;
+      // A crash-consistent snapshot is better than none.
+      outcome = varve.vms().snapshot(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded);
+      events.failed(
+          batch.label(),
+          "@%s is only crash-consistent, the guest was not quiesced: %s"
+              .formatted(batch.name, e.reason()),
+          e.cure());
     }
+    if (!outcome.left().isEmpty()) {
+      events.add(
+          Kind.NOTE,
+          batch.label(),
+          List.of(batch.name),
+          "not in a pool and not included: " + String.join(", ", outcome.left()));
+    }
+    outcome
+        .troubles()
+        .forEach(trouble -> events.add(Kind.NOTE, batch.label(), List.of(batch.name), trouble));
+    return outcome.disks();
   }
 
-  private static void note(SnapshotView view, Unit unit, Map<UUID, UUID> taken) {
-    unit.disks().stream()
-        .filter(disk -> disk.address().equals(view.disk()))
-        .forEach(disk -> taken.put(disk.disk().id(), view.id()));
-  }
-
-  /// Finds out what a run that died has taken.
+  /// Records the snapshots that an interrupted run has taken.
   void settle(PoolSite site) throws IOException {
     Notes noted = notes.read(site);
     Map<UUID, Note> found = new LinkedHashMap<>();
+    List<Note> settled = new ArrayList<>();
     for (Note making : noted.all(PoolNotes.MAKING)) {
       Instant at = making.time("at");
       UUID id = Note.uuid(making.id());
       DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
       if (at == null || disk == null) {
+        settled.add(making);
         continue;
       }
       Resolver.Found there = new Resolver.Found(site, disk);
-      // It may have died within the snapshot, which is finished or undone first.
-      varve.disks().finish(Unit.address(there));
-      Shown.of(context, varve, noted, there).stream()
-          .filter(each -> each.name().equals(making.text("name")) && !each.taken().isBefore(at))
-          .forEach(each -> found.put(disk.id(), scheduled(each.id(), disk.id(), each.name(), at)));
+      events.attempt(
+          there.address(),
+          "an interrupted snapshot was not recovered",
+          () -> {
+            varve.disks().finish(Unit.address(there));
+            Shown.of(context, varve, noted, there).stream()
+                .filter(
+                    each -> each.name().equals(making.text("name")) && !each.taken().isBefore(at))
+                .forEach(each -> found.put(disk.id(), scheduled(each.id(), making)));
+            settled.add(making);
+          });
+    }
+    if (settled.isEmpty()) {
+      return;
     }
     notes.change(
         site,
         now -> {
-          for (Note making : noted.all(PoolNotes.MAKING)) {
+          for (Note making : settled) {
             now.remove(PoolNotes.MAKING, making.id());
           }
           found.forEach((disk, note) -> {
             now.put(note);
-            now.put(noted.get(PoolNotes.MAKING, disk).as(PoolNotes.SEEN).with("name", null));
+            now.put(Note.of(PoolNotes.SEEN, disk).with("at", note.text("at")));
           });
           return true;
         });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
@@ -8,111 +9,243 @@ import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.VmDiskView;
-import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Finds out for what each schedule is: the nearest one counts, that of the disk, then that of its
-/// VM, then that of its pool. The disks of one VM are taken together where one schedule has all.
+/// Assigns each disk its schedule: its own, else its VM's, else its pool's. A schedule that cannot
+/// be read is a problem, and its disks do not fall to the next one.
+///
+/// It always covers all pools, because the disks of a VM may be in several.
 final class Units {
+  /// Something that keeps a schedule from running.
+  ///
+  /// @param pools the names of the pools that it affects; empty if that is not known
+  record Problem(String subject, String text, String cure, Set<String> pools) {}
+
   private final Context context;
   private final PoolNotes notes;
-  private final Vms vms;
+  private final List<PoolSite> sites = new ArrayList<>();
+  private final List<Unit> units = new ArrayList<>();
+  private final List<Schedule> schedules = new ArrayList<>();
+  private final List<Problem> problems = new ArrayList<>();
+  private final Map<String, Resolver.Found> unassigned = new LinkedHashMap<>();
+  private final Set<String> readable = new HashSet<>();
 
-  Units(Context context, PoolNotes notes, Vms vms) {
+  /// Null values stand for schedules that cannot be parsed.
+  private final Map<ScheduleSubject, @Nullable Schedule> bySubject = new HashMap<>();
+
+  private final Map<String, Keep> withoutDisks = new HashMap<>();
+  private boolean homeReadable = true;
+
+  private Units(Context context, PoolNotes notes) {
     this.context = context;
     this.notes = notes;
-    this.vms = vms;
   }
 
-  /// Of the disks of these pools.
-  List<Unit> of(List<PoolSite> sites) throws IOException {
-    Map<String, Resolver.Found> free = new LinkedHashMap<>();
-    Map<String, Schedule> ofPools = new LinkedHashMap<>();
-    List<Unit> units = new ArrayList<>();
-    for (PoolSite site : sites) {
-      Notes noted = notes.read(site);
-      UUID pool = site.row().id();
-      for (DiskRow disk : context.read(tx -> tx.disksOfPool(pool))) {
-        Resolver.Found found = new Resolver.Found(site, disk);
-        Note own = noted.find(PoolNotes.SCHEDULE, disk.id()).orElse(null);
-        if (own == null) {
-          free.put(found.address(), found);
-          continue;
-        }
-        ScheduleSubject subject = new ScheduleSubject(ScheduleSubject.Kind.DISK, found.address());
-        Schedule schedule = PoolNotes.schedule(own, subject);
-        if (schedule != null) {
-          units.add(new Unit(null, false, List.of(found), schedule));
-        }
-      }
-      String name = site.row().name();
-      noted
-          .find(PoolNotes.SCHEDULE, PoolNotes.POOL)
-          .map(note ->
-              PoolNotes.schedule(note, new ScheduleSubject(ScheduleSubject.Kind.POOL, name)))
-          .ifPresent(schedule -> ofPools.put(name, schedule));
+  static Units resolve(Context context, PoolNotes notes, Vms vms) {
+    Units all = new Units(context, notes);
+    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
+    all.readHome();
+    if (!all.bySubject.isEmpty()) {
+      all.assignVms(vms);
     }
-    addVms(units, free, ofPools);
-    for (Resolver.Found disk : free.values()) {
-      Schedule schedule = ofPools.get(disk.site().row().name());
-      if (schedule != null) {
-        units.add(new Unit(null, false, List.of(disk), schedule));
-      }
-    }
+    all.assign(null, List.copyOf(all.unassigned.keySet()));
+    return all;
+  }
+
+  /// The pools that could be read.
+  List<PoolSite> sites() {
+    return sites;
+  }
+
+  List<Unit> all() {
     return units;
   }
 
-  private void addVms(
-      List<Unit> units, Map<String, Resolver.Found> free, Map<String, Schedule> ofPools)
-      throws IOException {
-    Notes home = notes.ofVms().read();
-    if (ofPools.isEmpty() && home.all(PoolNotes.SCHEDULE).isEmpty()) {
-      return;
-    }
-    for (VmView vm : vms.list()) {
-      List<Resolver.Found> disks =
-          vm.disks().stream()
-              .map(VmDiskView::disk)
-              .filter(Objects::nonNull)
-              .map(free::get)
-              .toList();
-      if (disks.isEmpty() || disks.stream().anyMatch(Objects::isNull)) {
-        // One has a schedule of its own, or lies in a pool that is not looked at.
-        continue;
+  List<Schedule> schedules() {
+    return schedules;
+  }
+
+  List<Problem> problems() {
+    return problems;
+  }
+
+  /// The retention rules of VMs whose disks are not known, by VM.
+  Map<String, Keep> withoutDisks() {
+    return withoutDisks;
+  }
+
+  /// True if the VM has a schedule, or if that cannot be determined.
+  boolean mayHaveSchedule(String vm) {
+    return !homeReadable || bySubject.containsKey(new ScheduleSubject(Kind.VM, vm));
+  }
+
+  private void readPool(PoolSite site) {
+    String pool = site.row().name();
+    try {
+      site.requirePresent();
+      Notes noted = notes.read(site);
+      UUID id = site.row().id();
+      for (DiskRow disk : context.read(tx -> tx.disksOfPool(id))) {
+        Resolver.Found found = new Resolver.Found(site, disk);
+        unassigned.put(found.address(), found);
+        noted
+            .find(PoolNotes.SCHEDULE, disk.id())
+            .ifPresent(
+                note -> add(note, new ScheduleSubject(Kind.DISK, found.address()), Set.of(pool)));
       }
-      Note own = home.find(PoolNotes.SCHEDULE, vm.name()).orElse(null);
-      ScheduleSubject subject = new ScheduleSubject(ScheduleSubject.Kind.VM, vm.name());
-      Schedule schedule =
-          own != null
-              ? PoolNotes.schedule(own, subject)
-              : ofPools.get(disks.getFirst().site().row().name());
-      boolean one = disks.stream().map(disk -> disk.site().row().id()).distinct().count() == 1;
-      boolean together = own != null || one && schedule != null && disks.size() > 1;
-      if (schedule != null && (together || schedule.quiesce())) {
-        boolean runs = vm.status() == VmStatus.RUNNING;
-        units.add(new Unit(vm.name(), runs, disks, schedule));
-        disks.forEach(disk -> free.remove(disk.address()));
-      }
+      noted
+          .find(PoolNotes.SCHEDULE, PoolNotes.POOL)
+          .ifPresent(note -> add(note, new ScheduleSubject(Kind.POOL, pool), Set.of(pool)));
+      sites.add(site);
+      readable.add(pool);
+    } catch (IOException | VarveException e) {
+      failed(pool, e, Set.of(pool));
     }
   }
 
-  /// The pools of the home, or the one of that name.
-  static List<PoolSite> sites(Context context, @Nullable String pool) {
-    if (pool != null) {
-      return List.of(new Resolver(context).pool(pool));
+  private void readHome() {
+    try {
+      for (Note note : notes.ofVms().read().all(PoolNotes.SCHEDULE)) {
+        add(note, new ScheduleSubject(Kind.VM, note.id()), Set.of());
+      }
+    } catch (IOException | VarveException e) {
+      homeReadable = false;
+      failed("VM schedules", e, Set.of());
     }
-    return context.read(CatalogTx::pools).stream().map(PoolSite::new).toList();
+  }
+
+  private void add(Note note, ScheduleSubject subject, Set<String> pools) {
+    try {
+      Schedule schedule = PoolNotes.schedule(note, subject);
+      bySubject.put(subject, schedule);
+      schedules.add(schedule);
+    } catch (IllegalArgumentException e) {
+      bySubject.put(subject, null);
+      problems.add(
+          new Problem(
+              subject.toString(),
+              "its schedule cannot be read: " + e.getMessage(),
+              "Set it again: varve schedule set %s --keep 24h,7d,4w"
+                  .formatted(Subjects.argument(subject)),
+              pools));
+    }
+  }
+
+  private void assignVms(Vms vms) {
+    List<VmView> views = new ArrayList<>();
+    try {
+      views.addAll(vms.list());
+    } catch (VarveException e) {
+      failed("VMs", e, Set.of());
+    }
+    // Of two VMs that share a disk, the one with a schedule gets it.
+    views.sort(Comparator.comparing(vm -> !mayHaveSchedule(vm.name())));
+    views.forEach(this::assignVm);
+    bySubject.forEach((subject, schedule) -> {
+      if (subject.kind() == Kind.VM) {
+        VmView vm =
+            views.stream()
+                .filter(each -> each.name().equals(subject.name()))
+                .findAny()
+                .orElse(null);
+        if (vm == null || Unit.disksOf(vm).isEmpty()) {
+          disksUnknown(subject.name(), vm, schedule);
+        }
+      }
+    });
+  }
+
+  private void assignVm(VmView vm) {
+    List<String> disks = Unit.disksOf(vm);
+    Schedule own = bySubject.get(new ScheduleSubject(Kind.VM, vm.name()));
+    List<String> missing = disks.stream().filter(disk -> !readable.contains(poolOf(disk))).toList();
+    if (own != null && !own.keep().isNone() && !missing.isEmpty()) {
+      problems.add(
+          new Problem(
+              "VM " + vm.name(),
+              "no snapshot: the pool of %s is not available".formatted(String.join(", ", missing)),
+              "Check the pool: varve doctor " + poolOf(missing.getFirst()),
+              Set.copyOf(disks.stream().map(Units::poolOf).toList())));
+      disks.stream()
+          .filter(disk -> !bySubject.containsKey(new ScheduleSubject(Kind.DISK, disk)))
+          .forEach(unassigned::remove);
+    }
+    assign(vm, disks);
+  }
+
+  private void assign(@Nullable VmView vm, List<String> addresses) {
+    Map<Schedule, List<Resolver.Found>> groups = new LinkedHashMap<>();
+    for (String address : addresses) {
+      Resolver.Found disk = unassigned.remove(address);
+      Schedule schedule = nearest(address, vm);
+      if (disk == null || schedule == null) {
+        continue;
+      }
+      if (vm == null) {
+        units.add(new Unit(null, List.of(disk), schedule));
+      } else {
+        groups.computeIfAbsent(schedule, _ -> new ArrayList<>()).add(disk);
+      }
+    }
+    groups.forEach((schedule, disks) -> units.add(new Unit(vm, disks, schedule)));
+  }
+
+  private @Nullable Schedule nearest(String disk, @Nullable VmView vm) {
+    ScheduleSubject subject = new ScheduleSubject(Kind.DISK, disk);
+    if (!bySubject.containsKey(subject) && vm != null) {
+      subject = new ScheduleSubject(Kind.VM, vm.name());
+    }
+    if (!bySubject.containsKey(subject)) {
+      subject = new ScheduleSubject(Kind.POOL, poolOf(disk));
+    }
+    return bySubject.get(subject);
+  }
+
+  private void disksUnknown(String name, @Nullable VmView vm, @Nullable Schedule schedule) {
+    if (schedule != null && schedule.keep().isNone()) {
+      return;
+    }
+    withoutDisks.put(
+        name, schedule == null ? new Keep(Integer.MAX_VALUE, 0, 0, 0, 0, 0) : schedule.keep());
+    String why =
+        vm == null
+            ? "the VM is not registered"
+            : vm.problem() == null ? "the VM has no disk in a pool" : vm.problem();
+    String cure =
+        vm == null
+            ? "Register it: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. ".formatted(name)
+            : vm.cure() == null ? "" : vm.cure() + " ";
+    problems.add(
+        new Problem(
+            "VM " + name,
+            "no snapshot: " + why,
+            cure + "To end its schedule: varve schedule remove vm:" + name,
+            Set.of()));
+  }
+
+  private void failed(String subject, Exception e, Set<String> pools) {
+    VarveException why = Problems.of(e);
+    problems.add(new Problem(subject, why.reason(), why.cure(), pools));
+  }
+
+  private static String poolOf(String disk) {
+    return disk.substring(0, disk.indexOf('/'));
   }
 }

@@ -2,56 +2,88 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.Varve;
-import io.varve.engine.VarveException;
+import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.UpkeepEvent.Kind;
-import io.varve.image.storage.NoSpaceException;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// One run of upkeep over some pools. In each only one is at work, whatever host it runs on.
+/// One run of upkeep. A lock in each pool excludes other runs, on any host. A failure is reported
+/// for its pool, VM or disk, and the run continues with the others.
 final class UpkeepRun {
-  /// In the place of a job's id.
+  /// Used in place of a job id.
   private static final UUID LOCK = new UUID(0x7570_6b65_6570L, 0);
 
+  private static final Duration LOCK_POLL = Duration.ofMillis(100);
+  private static final int LOCK_ATTEMPTS = 300;
+
   private final Context context;
+  private final Varve varve;
   private final PoolNotes notes;
-  private final Units units;
   private final TakeDue take;
   private final DeletePast delete;
   private final Events events;
   private final boolean dryRun;
+  private final List<PoolLocks.Held> locks = new ArrayList<>();
+
+  /// Of the pools that this run has locked, by pool id.
+  private final Map<UUID, ClockWatch> clocks = new LinkedHashMap<>();
 
   UpkeepRun(Context context, Varve varve, PoolNotes notes, Events events, boolean dryRun) {
     this.context = context;
+    this.varve = varve;
     this.notes = notes;
-    this.units = new Units(context, notes, varve.vms());
     this.take = new TakeDue(context, varve, notes, events);
     this.delete = new DeletePast(context, varve, notes, events, dryRun);
     this.events = events;
     this.dryRun = dryRun;
   }
 
-  void run(List<PoolSite> sites) throws IOException {
-    List<PoolSite> open = new ArrayList<>();
-    List<PoolLocks.Held> locks = new ArrayList<>();
-    try {
-      for (PoolSite site : sites) {
-        open(site, open, locks);
+  /// @param only the pool to work on, or null for all. A VM that has a disk in it is handled with
+  ///   its disks in other pools.
+  void run(@Nullable PoolSite only) throws IOException {
+    Units units = Units.resolve(context, notes, varve.vms());
+    for (Units.Problem problem : units.problems()) {
+      if (only == null
+          || problem.pools().isEmpty()
+          || problem.pools().contains(only.row().name())) {
+        events.failed(problem.subject(), problem.text(), problem.cure());
       }
-      runIn(open);
+    }
+    List<Unit> selected =
+        units.all().stream()
+            .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))
+            .toList();
+    List<PoolSite> own = units.sites().stream().filter(site -> isIn(site, only)).toList();
+    Set<UUID> needed = new HashSet<>();
+    own.forEach(site -> needed.add(site.row().id()));
+    selected.forEach(unit -> unit.disks().forEach(disk -> needed.add(disk.site().row().id())));
+    try {
+      // All runs lock in the same order.
+      units.sites().stream()
+          .filter(site -> needed.contains(site.row().id()))
+          .sorted(Comparator.comparing(site -> site.row().id()))
+          .forEach(
+              site -> events.attempt(site.row().name(), "upkeep did not run", () -> open(site)));
+      runIn(own, withOpenPools(selected), new Retention(context, varve, notes, units));
     } finally {
       for (PoolLocks.Held lock : locks) {
         lock.close();
@@ -59,103 +91,157 @@ final class UpkeepRun {
     }
   }
 
-  private void open(PoolSite site, List<PoolSite> open, List<PoolLocks.Held> locks) {
-    String pool = site.row().name();
-    try {
-      site.requirePresent();
-      notes.read(site);
-      PoolLocks.Held lock = dryRun ? PoolLocks.nothing() : context.locks().tryJob(site, LOCK);
-      if (lock == null) {
-        events.add(Kind.NOTE, pool, List.of(), "another upkeep is at work there");
-        return;
-      }
-      locks.add(lock);
-      open.add(site);
-    } catch (IOException | VarveException e) {
-      VarveException why = Problems.of(e);
-      events.failed(pool, why.reason(), why.cure());
-    }
+  private static boolean isIn(PoolSite site, @Nullable PoolSite only) {
+    return only == null || site.row().id().equals(only.row().id());
   }
 
-  private void runIn(List<PoolSite> sites) throws IOException {
-    Instant now = Instant.ofEpochMilli(context.now());
-    Map<PoolSite, ClockWatch> clocks = new LinkedHashMap<>();
-    for (PoolSite site : sites) {
-      clocks.put(site, clock(site, now));
-      if (!dryRun) {
-        take.settle(site);
-      }
+  private void open(PoolSite site) throws IOException {
+    if (!dryRun && !lock(site)) {
+      events.failed(
+          site.row().name(),
+          "upkeep did not run: another upkeep has held the pool for %d seconds"
+              .formatted(LOCK_POLL.multipliedBy(LOCK_ATTEMPTS).toSeconds()),
+          "Wait for it, or stop it if it hangs. Then run: varve upkeep");
+      return;
     }
-    List<Unit> all = units.of(sites);
-    takeDue(all, now);
-    // What was taken just now counts too.
-    Instant after = context.config().clock().instant();
-    for (Unit unit : all) {
-      delete.ofSchedule(unit, after);
-    }
-    for (Map.Entry<PoolSite, ClockWatch> each : clocks.entrySet()) {
-      delete.expired(each.getKey(), each.getValue());
-      if (!dryRun) {
-        delete.tidy(each.getKey());
-      }
-    }
-  }
-
-  private ClockWatch clock(PoolSite site, Instant now) throws IOException {
+    // Another run may have ended since the notes were read.
+    notes.reload(site);
     Notes noted = notes.read(site);
-    ClockWatch clock = ClockWatch.of(noted).at(now);
-    boolean used =
-        !noted.all(PoolNotes.SCHEDULE).isEmpty() || !noted.all(PoolNotes.SNAPSHOT).isEmpty();
-    if (!dryRun && used) {
-      try {
-        notes.change(
-            site,
-            changed -> {
-              changed.put(clock.note());
-              return true;
-            });
-      } catch (NoSpaceException _) {
-        // What is deleted next makes room again.
-      }
+    Instant now = Instant.ofEpochMilli(context.now());
+    ClockWatch clock = ClockWatch.of(noted).orSince(lastKnownTime(noted, now)).at(now);
+    clocks.put(site.row().id(), clock);
+    if (dryRun) {
+      return;
     }
-    return clock;
+    if (!noted.all(PoolNotes.SCHEDULE).isEmpty()
+        || !noted.all(PoolNotes.SNAPSHOT).isEmpty()
+        || !context.read(tx -> tx.deletedSnapshots(site.row().id())).isEmpty()) {
+      // On a full file system this fails, and the deletes below must still run.
+      events.attempt(
+          site.row().name(),
+          "the time of this run was not recorded",
+          () ->
+              notes.change(
+                  site,
+                  changed -> {
+                    clock.store(changed);
+                    return true;
+                  }));
+    }
+    take.settle(site);
   }
 
-  private void takeDue(List<Unit> all, Instant now) throws IOException {
+  private boolean lock(PoolSite site) throws IOException {
+    for (int i = 0; i < LOCK_ATTEMPTS; i++) {
+      PoolLocks.Held lock = context.locks().tryJob(site, LOCK);
+      if (lock != null) {
+        return locks.add(lock);
+      }
+      Waits.pause(context.config(), LOCK_POLL);
+    }
+    return false;
+  }
+
+  /// Stands in for the last run where none is recorded, so that a first run with a wrong clock is
+  /// noticed too.
+  private static @Nullable Instant lastKnownTime(Notes noted, Instant now) {
+    Stream<Instant> seen =
+        noted.all(PoolNotes.SEEN).stream()
+            .map(note -> note.time("at"))
+            .filter(Objects::nonNull)
+            .max(Comparator.naturalOrder())
+            .stream();
+    Stream<Instant> expiries =
+        noted.all(PoolNotes.SNAPSHOT).stream()
+            .map(note -> note.time("expires"))
+            .filter(Objects::nonNull)
+            .map(time -> time.minusMillis(1));
+    return Stream.concat(seen, expiries)
+        .filter(now::isAfter)
+        .min(Comparator.naturalOrder())
+        .orElse(null);
+  }
+
+  private List<Unit> withOpenPools(List<Unit> units) {
+    List<Unit> open = new ArrayList<>();
+    for (Unit unit : units) {
+      if (unit.disks().stream().allMatch(disk -> clocks.containsKey(disk.site().row().id()))) {
+        open.add(unit);
+      } else if (unit.isVm()) {
+        events.failed(unit.label(), "skipped: upkeep did not run in one of its pools", "");
+      }
+    }
+    return open;
+  }
+
+  private void runIn(List<PoolSite> sites, List<Unit> units, Retention retention) {
+    takeDue(units, Instant.ofEpochMilli(context.now()));
+    // The snapshots of this run count too.
+    Instant after = context.config().clock().instant();
+    for (Unit unit : units) {
+      events.attempt(
+          unit.label(),
+          "retention was not applied",
+          () -> {
+            if (!dryRun) {
+              retention.claim(unit);
+            }
+            delete.ofSchedule(unit, retention, clocks, after);
+          });
+    }
+    for (PoolSite site : sites) {
+      ClockWatch clock = clocks.get(site.row().id());
+      if (clock != null) {
+        events.attempt(
+            site.row().name(),
+            "expired snapshots were not deleted",
+            () -> delete.expired(site, clock));
+      }
+      if (clock != null && !dryRun) {
+        events.attempt(
+            site.row().name(),
+            "records of deleted snapshots were not removed",
+            () -> delete.tidy(site));
+      }
+    }
+  }
+
+  private void takeDue(List<Unit> all, Instant now) {
     Map<UUID, Integer> used = new HashMap<>();
     List<Unit> due = new ArrayList<>();
     for (Unit unit : all) {
-      if (!take.isDue(unit, now)) {
-        continue;
-      }
-      PoolSite full = fullPool(unit, used);
-      if (full == null) {
-        due.add(unit);
-        continue;
-      }
-      String pool = full.row().name();
-      events.full(
+      events.attempt(
           unit.label(),
-          "no snapshot: pool %s is %d%% full, and its schedule stops at %d%%"
-              .formatted(pool, used.get(full.row().id()), unit.schedule().stopAt()),
-          "Free some space ('varve snapshot find --by space' shows what holds it), or set --stop-at"
-              + " higher.");
+          "no snapshot",
+          () -> {
+            if (take.isDue(unit, now) && hasSpace(unit, used)) {
+              due.add(unit);
+            }
+          });
     }
     if (dryRun) {
       due.forEach(unit -> events.add(Kind.TAKEN, unit.label(), List.of(), "would take a snapshot"));
-    } else if (!due.isEmpty()) {
+    } else {
       take.run(due, now);
     }
   }
 
-  private static @Nullable PoolSite fullPool(Unit unit, Map<UUID, Integer> used) {
+  /// Reports a pool that is too full.
+  private boolean hasSpace(Unit unit, Map<UUID, Integer> used) {
     for (Resolver.Found disk : unit.disks()) {
       PoolSite site = disk.site();
       int percent = used.computeIfAbsent(site.row().id(), _ -> StoreUse.percent(site.root()));
       if (unit.schedule().stopAt() < 100 && percent >= unit.schedule().stopAt()) {
-        return site;
+        events.full(
+            unit.label(),
+            "no snapshot: pool %s is %d%% full, and its schedule stops at %d%%"
+                .formatted(site.row().name(), percent, unit.schedule().stopAt()),
+            "Free some space ('varve snapshot find --by space' lists the largest snapshots), or"
+                + " raise the limit: varve schedule set %s --stop-at 100%%"
+                    .formatted(Subjects.argument(unit.schedule().subject())));
+        return false;
       }
     }
-    return null;
+    return true;
   }
 }

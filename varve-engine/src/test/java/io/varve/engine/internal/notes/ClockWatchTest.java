@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.schedule;
+package io.varve.engine.internal.notes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ClockWatchTest {
@@ -23,35 +24,46 @@ class ClockWatchTest {
     return last;
   }
 
-  private final ClockWatch begun = new ClockWatch(null, null, null).at(START);
+  private final ClockWatch begun = new ClockWatch(null, List.of()).at(START);
 
   @Test
   void whatExpiredWhileRunsWereRegularIsPast() {
     ClockWatch clock = runs(begun, START, day(3));
-    assertThat(clock.isPast(day(2))).isTrue();
-    assertThat(clock.isPast(day(3.1))).isFalse();
+    assertThat(clock.doubts(day(2))).isFalse();
   }
 
   @Test
   void aLeapAheadExpiresNothingForADay() {
     ClockWatch leapt = begun.at(day(3000));
-    assertThat(leapt.isPast(day(2))).isFalse();
-    assertThat(runs(leapt, day(3000), day(3000.9)).isPast(day(2))).isFalse();
-    assertThat(runs(leapt, day(3000), day(3001.1)).isPast(day(2))).isTrue();
+    assertThat(leapt.doubts(day(2))).isTrue();
+    assertThat(runs(leapt, day(3000), day(3000.9)).doubts(day(2))).isTrue();
+    assertThat(runs(leapt, day(3000), day(3001.1)).doubts(day(2))).isFalse();
   }
 
   @Test
   void aClockThatIsSetRightForgetsTheLeap() {
     ClockWatch right = begun.at(day(3000)).at(day(0.1));
-    assertThat(right).isEqualTo(new ClockWatch(day(0.1), null, null));
-    assertThat(runs(right, day(0.1), day(3)).isPast(day(2))).isTrue();
+    assertThat(right).isEqualTo(new ClockWatch(day(0.1), List.of()));
+    assertThat(runs(right, day(0.1), day(3)).doubts(day(2))).isFalse();
+  }
+
+  @Test
+  void readsTheJumpThatAnEarlierVersionRecorded() {
+    Notes notes =
+        Notes.parse(
+            "varve-upkeep 1\nclock upkeep last=%s from=%s to=%s\n"
+                .formatted(day(30.5), START, day(30)));
+    ClockWatch clock = ClockWatch.of(notes);
+    assertThat(clock.doubts(day(2))).isTrue();
+    clock.store(notes);
+    assertThat(ClockWatch.of(Notes.parse(notes.text()))).isEqualTo(clock);
   }
 
   /// Run by hand once a week, each run is a leap.
   @Test
   void runsThatAreFarApartExpireWhatWasPastAtTheLastOne() {
     ClockWatch second = begun.at(day(7));
-    assertThat(second.isPast(day(3))).isFalse();
-    assertThat(second.at(day(14)).isPast(day(3))).isTrue();
+    assertThat(second.doubts(day(3))).isTrue();
+    assertThat(second.at(day(14)).doubts(day(3))).isFalse();
   }
 }

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.Varve;
+import io.varve.engine.internal.notes.ClockWatch;
+import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.ScheduleSubject.Kind;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/// Decides which scheduled snapshots of a disk no rule keeps. It deletes nothing.
+///
+/// A snapshot that a VM's schedule has managed records the VM's name. The schedule of a pool never
+/// deletes it, even if the disk leaves the VM, the VM's record is lost, or another home that does
+/// not know the VM runs upkeep.
+final class Retention {
+  /// A gap of more periods than this is a jump of the clock.
+  private static final int PERIODS = 3;
+
+  private final Context context;
+  private final Varve varve;
+  private final PoolNotes notes;
+  private final Units units;
+  private final ZoneId zone;
+
+  Retention(Context context, Varve varve, PoolNotes notes, Units units) {
+    this.context = context;
+    this.varve = varve;
+    this.notes = notes;
+    this.units = units;
+    this.zone = context.config().zone();
+  }
+
+  /// The snapshots that a schedule took and that still have the name it gave them, in the order in
+  /// which they were taken. Each has the time that the clock showed then.
+  static List<Shown> scheduled(Notes noted, List<Shown> all) {
+    Map<String, Shown> byId =
+        all.stream()
+            .collect(
+                Collectors.toMap(
+                    each -> each.id().toString(), Function.identity(), (first, _) -> first));
+    List<Shown> scheduled = new ArrayList<>();
+    for (Note note : noted.all(PoolNotes.SNAPSHOT)) {
+      Shown each = byId.get(note.id());
+      if (each != null && note.flag("scheduled") && note.text("name").equals(each.name())) {
+        scheduled.add(each.at(note.time("at")));
+      }
+    }
+    return scheduled;
+  }
+
+  /// The snapshots of a disk that the unit's schedule may delete.
+  List<Shown> managed(Unit unit, Resolver.Found disk) throws IOException {
+    Notes noted = notes.read(disk.site());
+    return scheduled(noted, Shown.of(context, varve, noted, disk)).stream()
+        .filter(each -> manages(unit, noted.get(PoolNotes.SNAPSHOT, each.id()).text(PoolNotes.VM)))
+        .toList();
+  }
+
+  /// @param owner the VM that the snapshot records; empty for none
+  private boolean manages(Unit unit, String owner) {
+    return switch (unit.schedule().subject().kind()) {
+      case DISK -> true;
+      case VM ->
+          owner.isEmpty()
+              || owner.equals(unit.schedule().subject().name())
+              || !units.mayHaveSchedule(owner);
+      case POOL ->
+          owner.isEmpty() && (unit.vm() == null || !units.mayHaveSchedule(unit.vm().name()));
+    };
+  }
+
+  /// Records the VM in the snapshots that its schedule manages.
+  void claim(Unit unit) throws IOException {
+    if (!unit.is(Kind.VM)) {
+      return;
+    }
+    String vm = unit.schedule().subject().name();
+    for (Resolver.Found disk : unit.disks()) {
+      Notes before = notes.read(disk.site());
+      List<Shown> unclaimed =
+          managed(unit, disk).stream()
+              .filter(
+                  each -> !before.get(PoolNotes.SNAPSHOT, each.id()).text(PoolNotes.VM).equals(vm))
+              .toList();
+      if (!unclaimed.isEmpty()) {
+        notes.change(
+            List.of(disk),
+            (noted, _) ->
+                unclaimed.forEach(each ->
+                    noted
+                        .find(PoolNotes.SNAPSHOT, each.id())
+                        .ifPresent(note -> noted.put(note.with(PoolNotes.VM, vm)))));
+      }
+    }
+  }
+
+  /// The rules that apply to a unit. If the disks of a VM are not known and no snapshot records the
+  /// VM, any disk without a nearer schedule may be one of them, so its rule applies too.
+  List<Keep> rules(Unit unit) throws IOException {
+    List<Keep> rules = new ArrayList<>(List.of(unit.schedule().keep()));
+    for (Map.Entry<String, Keep> vm : units.withoutDisks().entrySet()) {
+      if (unit.is(Kind.POOL) && !hasClaims(vm.getKey())) {
+        rules.add(vm.getValue());
+      }
+    }
+    return rules;
+  }
+
+  boolean hasClaims(String vm) throws IOException {
+    for (PoolSite site : units.sites()) {
+      if (notes.read(site).all(PoolNotes.SNAPSHOT).stream()
+          .anyMatch(note -> note.text(PoolNotes.VM).equals(vm))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /// The jumps of the clock that are long enough to matter for a schedule.
+  static List<ClockWatch.Jump> jumps(ClockWatch clock, Cadence every) {
+    Duration periods = period(every).multipliedBy(PERIODS);
+    Duration limit = periods.compareTo(ClockWatch.DAILY) < 0 ? periods : ClockWatch.DAILY;
+    return clock.jumps().stream().filter(jump -> jump.length().compareTo(limit) > 0).toList();
+  }
+
+  /// The ids of the snapshots that none of the rules keeps.
+  ///
+  /// @param all in the order in which they were taken
+  Set<UUID> expendable(List<Shown> all, List<Keep> rules, Cadence every, Instant now) {
+    List<Shown> present = all.stream().filter(each -> !each.taken().isAfter(now)).toList();
+    Map<Shown, Instant> ordered = ordered(present, every);
+    Set<Shown> expendable = new HashSet<>(present);
+    for (Keep rule : rules) {
+      expendable.retainAll(new HashSet<>(rule.past(present, Shown::taken, now, zone)));
+      expendable.retainAll(
+          new HashSet<>(
+              rule.past(
+                  present, each -> ordered.getOrDefault(each, each.taken()), Instant.MAX, zone)));
+    }
+    return expendable.stream().map(Shown::id).collect(Collectors.toCollection(HashSet::new));
+  }
+
+  /// A snapshot that was taken while the clock was behind looks older than it is. Here it gets the
+  /// time of its predecessor plus one period.
+  private static Map<Shown, Instant> ordered(List<Shown> all, Cadence every) {
+    Map<Shown, Instant> times = new HashMap<>();
+    Instant time = Instant.MIN;
+    for (Shown each : all) {
+      time = each.taken().isBefore(time) ? time.plus(period(every)) : each.taken();
+      times.put(each, time);
+    }
+    return times;
+  }
+
+  private static Duration period(Cadence every) {
+    return every.unit().getDuration().multipliedBy(every.count());
+  }
+}
