@@ -2,6 +2,7 @@
 package io.varve.cli;
 
 import io.varve.cli.text.ClosedOutputException;
+import io.varve.image.words.TextStream;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
@@ -10,20 +11,19 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.Locale;
 import java.util.Map;
 
-/// Where a command reads and writes, and what is known of the other side. Tests give their own.
+/// The standard streams, environment and clock of a command.
 ///
-/// Text leaves as UTF-8 whatever the locale: names and paths must come out as they went in. A
-/// reader who goes away ends the command by [ClosedOutputException]. Not for use by several
-/// threads, but for [#err()], which progress may write from another.
+/// Text is written as UTF-8 in every locale, with control characters escaped: `println` prints
+/// exactly one line, `print` also passes newlines, and `write` passes bytes unchanged. A failed
+/// write to standard output throws [ClosedOutputException]. Only [#err()] is thread-safe.
 public final class Terminal {
-  /// Which of the three streams are a person's terminal.
+  /// Which of the three streams are connected to a terminal.
   ///
   /// @param in standard input
   /// @param out standard output
@@ -41,7 +41,7 @@ public final class Terminal {
   private final Map<String, String> environment;
   private final InstantSource clock;
 
-  /// With the clock of the system.
+  /// Uses the system clock.
   ///
   /// @param environment the variables, as [System#getenv()] gives them
   public Terminal(
@@ -53,7 +53,7 @@ public final class Terminal {
     this(in, out, err, tty, environment, InstantSource.system());
   }
 
-  /// @param clock that the command goes by
+  /// @param clock the source of the current time
   public Terminal(
       InputStream in,
       OutputStream out,
@@ -80,11 +80,10 @@ public final class Terminal {
   }
 
   private static PrintStream text(OutputStream to, boolean autoFlush) {
-    return new PrintStream(
-        autoFlush ? to : new BufferedOutputStream(to, 1 << 16), autoFlush, StandardCharsets.UTF_8);
+    return new TextStream(autoFlush ? to : new BufferedOutputStream(to, 1 << 16), autoFlush);
   }
 
-  /// A terminal is known by its name in /dev: no native call, and no console class is loaded.
+  /// Detects a terminal by its name in /dev, which avoids a native call and the console classes.
   private static boolean isTty(int descriptor) {
     try {
       String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
@@ -92,6 +91,7 @@ public final class Terminal {
           || target.startsWith("/dev/tty")
           || target.equals("/dev/console");
     } catch (IOException | UnsupportedOperationException _) {
+      // The safe answer: no styles, and confirmations are refused.
       return false;
     }
   }
@@ -113,23 +113,22 @@ public final class Terminal {
     return tty;
   }
 
-  /// What time it is.
   public InstantSource clock() {
     return clock;
   }
 
-  /// All variables of the environment.
+  /// All environment variables.
   public Map<String, String> environment() {
     return environment;
   }
 
-  /// A variable of the environment, or an empty text.
+  /// An environment variable, or the empty string.
   public String variable(String name) {
     return environment.getOrDefault(name, "");
   }
 
-  /// True if the locale promises a reader of UTF-8, so that box characters may be drawn. The
-  /// launcher keeps it in VARVE_LOCALE where the JVM needs another one to read names.
+  /// True if the locale uses UTF-8, so that box characters can be drawn. The launcher saves the
+  /// user's locale in VARVE_LOCALE if the JVM needs another one to decode file names.
   public boolean unicode() {
     for (String name : new String[] {"VARVE_LOCALE", "LC_ALL", "LC_CTYPE", "LANG"}) {
       String value = variable(name).toUpperCase(Locale.ROOT);
@@ -140,7 +139,7 @@ public final class Terminal {
     return false;
   }
 
-  /// True if bold and colours may be used: a person looks on and has not set NO_COLOR.
+  /// True if bold and colours may be used: standard output is a terminal, and NO_COLOR is unset.
   public boolean styled() {
     return tty.out && colourful();
   }
@@ -154,12 +153,12 @@ public final class Terminal {
     return variable("NO_COLOR").isEmpty() && !variable("TERM").equals("dumb");
   }
 
-  /// Columns of a line. What no person looks at may be as wide as it is.
+  /// The width of a line of output; unlimited for pipes and files.
   public int width() {
     return tty.out ? columns() : Integer.MAX_VALUE;
   }
 
-  /// Columns of the terminal, whichever stream goes there.
+  /// The width of the terminal.
   public int columns() {
     try {
       return Math.clamp(Integer.parseInt(variable("COLUMNS")), 60, 200);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img;
 
+import io.varve.image.words.TextStream;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
@@ -49,11 +50,17 @@ public final class Console {
     this.program = program;
     this.directory = directory;
     this.in = in;
-    this.out =
-        new PrintStream(new BufferedOutputStream(out, BUFFER), false, StandardCharsets.UTF_8);
-    this.err =
-        new PrintStream(new BufferedOutputStream(err, BUFFER), false, StandardCharsets.UTF_8);
+    this.out = stream(out, 1, system);
+    this.err = stream(err, 2, system);
     this.system = system;
+  }
+
+  /// Escapes control characters, except in a pipe under QEMU's names: scripts expect QEMU's bytes.
+  private PrintStream stream(OutputStream to, int descriptor, boolean system) {
+    OutputStream buffered = new BufferedOutputStream(to, BUFFER);
+    return speaksForQemu() && !(system && isTerminal(descriptor))
+        ? new PrintStream(buffered, false, StandardCharsets.UTF_8)
+        : new TextStream(buffered, false);
   }
 
   /// The streams and the folder of this process.
@@ -68,9 +75,9 @@ public final class Console {
   }
 
   /// `System.console()` would load a line editor to find out.
-  private static boolean isTerminal() {
+  private static boolean isTerminal(int descriptor) {
     try {
-      String target = Files.readSymbolicLink(Path.of("/proc/self/fd/1")).toString();
+      String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
       return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty");
     } catch (IOException | UnsupportedOperationException _) {
       return false;
@@ -134,7 +141,7 @@ public final class Console {
   }
 
   private void say(String text) {
-    if (system && isTerminal()) {
+    if (system && isTerminal(1)) {
       out.flush();
     }
     err.print(text);

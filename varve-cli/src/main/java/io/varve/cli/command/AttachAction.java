@@ -99,13 +99,16 @@ final class AttachAction extends Action {
   }
 
   private static List<String> lines(RunningServer.Export export, AttachText text) {
-    return List.of(
-        export.uri(),
-        "",
-        "QEMU:",
-        "  " + String.join(" \\\n  ", text.qemu()),
-        "",
-        "libvirt, in <devices>:",
-        text.libvirt().indent(2).stripTrailing());
+    return String.join(
+            "\n",
+            export.uri(),
+            "",
+            "QEMU:",
+            "  " + String.join(" \\\n  ", text.qemu()),
+            "",
+            "libvirt, in <devices>:",
+            text.libvirt().indent(2))
+        .lines()
+        .toList();
   }
 }

@@ -7,6 +7,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotView;
+import io.varve.image.words.TerminalText;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -57,7 +58,8 @@ final class CompletionAction extends Action {
               throw new UsageException(
                   "there is no completion for '" + shell + "'", "name bash, zsh or fish");
         };
-    session.answer(Map.of("shell", shell, "script", script), script.stripTrailing());
+    session.answer(
+        Map.of("shell", shell, "script", script), script.stripTrailing().lines().toList());
   }
 
   private static String quotedForFish(String text) {
@@ -79,18 +81,25 @@ final class CompletionAction extends Action {
     List<String> lines = new ArrayList<>();
     for (PoolView pool : session.varve().pools().list()) {
       boolean virtual = pool.kind() == PoolKind.VIRTUAL;
-      lines.add("pool\t" + pool.name() + "\t" + (virtual ? pool.path() : ""));
+      add(lines, "pool", pool.name(), virtual ? pool.path().toString() : "");
       if (virtual || pool.problem() != null) {
         continue;
       }
       for (DiskView disk : session.varve().disks().list(pool.name())) {
-        lines.add("disk\t" + disk.pool() + "\t" + disk.name());
+        add(lines, "disk", disk.pool(), disk.name());
         DiskAddress address = new DiskAddress(disk.pool(), disk.name(), null);
         for (SnapshotView snapshot : session.varve().snapshots().list(address)) {
-          lines.add("snapshot\t" + disk.pool() + "\t" + disk.name() + "\t" + snapshot.name());
+          add(lines, "snapshot", disk.pool(), disk.name(), snapshot.name());
         }
       }
     }
     session.answer(Map.of("names", lines), lines);
+  }
+
+  /// Skips names with control characters: their escaped form would complete to a different name.
+  private static void add(List<String> lines, String... fields) {
+    if (String.join("", fields).chars().noneMatch(TerminalText::isControl)) {
+      lines.add(String.join("\t", fields));
+    }
   }
 }

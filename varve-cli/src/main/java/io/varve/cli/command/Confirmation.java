@@ -29,7 +29,8 @@ final class Confirmation {
           "add --yes if that is what you want");
     }
     terminal.flush();
-    terminal.err().print(what + "\nGo on? [y/N] ");
+    terminal.err().println(what);
+    terminal.err().print("Go on? [y/N] ");
     terminal.err().flush();
     String answer = line(terminal.in()).strip().toLowerCase(Locale.ROOT);
     return answer.equals("y") || answer.equals("yes");

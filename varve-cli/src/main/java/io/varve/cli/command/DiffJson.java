@@ -32,7 +32,7 @@ final class DiffJson implements RangeSink {
   }
 
   void end(DiffView view) {
-    out.println(first ? "]," : "\n  ],");
+    out.print(first ? "],\n" : "\n  ],\n");
     out.println("  \"fromSize\" : " + view.fromSize() + ",");
     out.println("  \"toSize\" : " + view.toSize() + ",");
     out.println("  \"rangeCount\" : " + view.totals().ranges() + ",");

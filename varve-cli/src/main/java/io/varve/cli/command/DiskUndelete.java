@@ -40,12 +40,12 @@ final class DiskUndelete extends Action {
     DiskView view = session.varve().disks().undelete(DiskAddress.parseDisk(disk), newName);
     session.answer(
         Shapes.disk(view),
-        "%s: is back%s, with %s%n  %s"
+        "%s: is back%s, with %s"
             .formatted(
                 view.address(),
                 newName == null ? "" : ", was " + disk,
-                Count.of(view.snapshots(), "snapshot"),
-                view.file()));
+                Count.of(view.snapshots(), "snapshot")),
+        "  " + view.file());
   }
 
   /// Answers with the deleted disks of a pool, or of all.

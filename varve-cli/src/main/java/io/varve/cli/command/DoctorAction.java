@@ -2,6 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.cli.ExitCode;
+import io.varve.cli.text.Table;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorReport.Ailment;
@@ -80,8 +81,7 @@ final class DoctorAction extends Action {
   private static List<String> table(DoctorReport report) {
     return report.ailments().stream()
         .map(a ->
-            String.join(
-                "\t",
+            Table.scriptLine(
                 report.pool(),
                 Shapes.word(a.kind()),
                 a.file() == null ? "-" : a.file().toString(),

@@ -172,7 +172,7 @@ final class ErrorReport {
       if (problem.cure() != null) {
         object.put("cure", problem.cure());
       }
-      err.println(Json.of(object));
+      err.print(Json.of(object) + "\n");
       return;
     }
     boolean styled = terminal.errorsStyled();

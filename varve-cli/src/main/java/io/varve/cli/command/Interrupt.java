@@ -65,7 +65,8 @@ final class Interrupt implements AutoCloseable {
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
-    terminal.err().println("\nvarve: stopped. " + fate(phase, inOrder));
+    terminal.err().println();
+    terminal.err().println("varve: stopped. " + fate(phase, inOrder));
   }
 
   /// What becomes of work that was stopped.

@@ -125,7 +125,7 @@ final class Session implements AutoCloseable {
   void answer(Object json, List<String> lines) {
     endProgress();
     if (root.json) {
-      terminal.out().println(Json.of(json));
+      terminal.out().print(Json.of(json) + "\n");
     } else {
       print(lines);
     }

@@ -2,6 +2,7 @@
 package io.varve.cli.demo;
 
 import io.varve.cli.Terminal;
+import io.varve.cli.text.Style;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -96,7 +97,7 @@ final class Narrator {
   }
 
   String bold(String text) {
-    return terminal.styled() ? "\033[1m" + text + "\033[0m" : text;
+    return terminal.styled() ? Style.BOLD.on(text) : text;
   }
 
   /// `left` and `right` at the two edges of a line, or close together where it is too short.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.text;
 
+import io.varve.image.words.TerminalText;
 import java.io.PrintStream;
 import java.time.Duration;
 
@@ -22,7 +23,7 @@ public final class ProgressLine implements AutoCloseable {
   /// @param columns of the terminal; a line that went on below could not be written over
   public ProgressLine(PrintStream to, String label, int columns) {
     this.to = to;
-    this.label = label;
+    this.label = TerminalText.escape(label);
     this.columns = columns;
   }
 
@@ -65,7 +66,8 @@ public final class ProgressLine implements AutoCloseable {
     // The last column stays free: some terminals begin a new line behind it.
     String line = Words.cut(label, columns - 1 - figures.length()) + figures;
     int width = Words.width(line);
-    to.print("\r" + line + " ".repeat(Math.max(0, shownWidth - width)));
+    to.write('\r');
+    to.print(line + " ".repeat(Math.max(0, shownWidth - width)));
     to.flush();
     shownWidth = width;
   }
@@ -97,7 +99,9 @@ public final class ProgressLine implements AutoCloseable {
   public synchronized void close() {
     closed = true;
     if (shownWidth > 0) {
-      to.print("\r" + " ".repeat(shownWidth) + "\r");
+      to.write('\r');
+      to.print(" ".repeat(shownWidth));
+      to.write('\r');
       to.flush();
       shownWidth = 0;
     }

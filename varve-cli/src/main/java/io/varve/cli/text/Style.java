@@ -1,26 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.text;
 
-/// How text is set off on a terminal that can.
+import io.varve.image.words.TextStream;
+
+/// Text styles. They take effect when the text is printed to a [TextStream].
 public enum Style {
-  BOLD("1"),
-  RED("31"),
-  GREEN("32"),
-  YELLOW("33");
+  BOLD(1),
+  RED(31),
+  GREEN(32),
+  YELLOW(33);
 
   private static final String HERE = "● you are here";
 
-  private final String code;
+  private final int code;
 
-  Style(String code) {
+  Style(int code) {
     this.code = code;
   }
 
   public String on(String text) {
-    return "\033[" + code + "m" + text + "\033[0m";
+    return TextStream.style(code) + text + TextStream.style(0);
   }
 
-  /// Sets off what a line of an answer wants seen: a problem, and the place where a disk stands.
+  /// Highlights a problem line, and the current position in a snapshot tree.
   public static String marked(String line) {
     if (line.stripLeading().startsWith("! ")) {
       return RED.on(line);

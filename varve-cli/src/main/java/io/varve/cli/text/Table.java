@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.text;
 
+import io.varve.image.words.TerminalText;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -36,14 +37,14 @@ public final class Table {
     this.columns = List.of(columns);
   }
 
-  /// Adds a row of as many cells as there are columns.
+  /// Adds a row with one cell for each column. Control characters, including tabs, are escaped.
   public Table row(Object... cells) {
     if (cells.length != columns.size()) {
       throw new IllegalArgumentException(cells.length + " cells in " + columns.size() + " columns");
     }
     List<String> row = new ArrayList<>(cells.length);
     for (Object cell : cells) {
-      row.add(String.valueOf(cell));
+      row.add(TerminalText.escape(String.valueOf(cell)));
     }
     rows.add(row);
     return this;
@@ -64,6 +65,11 @@ public final class Table {
     return rows.stream()
         .map(row -> String.join("\t", row.stream().limit(cells).map(String::strip).toList()))
         .toList();
+  }
+
+  /// One line for scripts, for output that has no table for people.
+  public static String scriptLine(String... cells) {
+    return String.join("\t", Arrays.stream(cells).map(TerminalText::escape).toList());
   }
 
   /// Names columns that a narrow terminal can do without, the first to go first.

@@ -1,6 +1,7 @@
-# What can stand next on the command line, for every shell. Runs in bash, and in zsh as sh.
+# Computes completions for all shells. Runs in bash, and in zsh under sh emulation.
+# Names come from images and directories, so they must never pass through echo or eval.
 
-# The folder of the catalog, as the program chooses it.
+# The home directory, chosen as varve chooses it.
 _varve_home() {
   if [ -n "$varve_home" ]; then echo "$varve_home"
   elif [ -n "$VARVE_HOME" ]; then echo "$VARVE_HOME"
@@ -8,9 +9,9 @@ _varve_home() {
   else echo "${XDG_STATE_HOME:-$HOME/.local/state}/varve"; fi
 }
 
-# _varve_names KIND START: pools, disks, snapshots or jobs that begin with START. The books of a pool
-# are read here, in a moment. The program itself is asked for the list of pools, and again only after
-# the catalog has changed.
+# _varve_names KIND START: pools, disks, snapshots or jobs that begin with START. Reads the metadata
+# log of each pool directly. The list of pools comes from varve, and is cached until the catalog
+# changes.
 _varve_names() {
   local home cache line
   home=$(_varve_home)
@@ -22,11 +23,12 @@ _varve_names() {
     "${varve_program:-varve}" --home "$home" completion names >"$cache.$$" 2>/dev/null </dev/null
     mv -f "$cache.$$" "$cache"
   fi
-  awk -F "\t" -v kind="$1" -v start="$2" '
+  start=$2 awk -F "\t" -v kind="$1" '
+    BEGIN { start = ENVIRON["start"] }
     function offer(name) {
       if (index(name, start) == 1 && !(name in offered)) { offered[name]; print name }
     }
-    # With its pool only where a pool was begun.
+    # Prefix the pool only if the user has typed one.
     function disk_and(pool, disk, rest) {
       if (index(start, "/")) offer(pool "/" disk rest); else offer(disk rest)
     }
@@ -49,7 +51,7 @@ _varve_names() {
       next
     }
     $1 == "disk" && kind ~ /^(disk|state)$/ { disk_and($2, $3, "") }
-    $1 == "disk" && kind == "snapshot" { disk_and($2, $3, "@") }
+    $1 == "disk" && kind == "snapshot" && !index(start, "@") { disk_and($2, $3, "@") }
     $1 == "snapshot" && kind ~ /^(snapshot|state)$/ { disk_and($2, $3, "@" $4) }
     END {
       if (kind ~ /^(disk|state)$/) for (id in name) disk_and(pool[of[id]], name[id], "")
@@ -63,12 +65,14 @@ _varve_names() {
     }' "$cache" | sort
 }
 
-# _varve_values WHAT START: what WHAT stands for, a kind of name or words with commas between them.
+# _varve_values WHAT START: expands WHAT, a kind of name or a comma-separated list.
 _varve_values() {
   case $1 in
     file) echo "//files" ;;
     pool | place | disk | snapshot | state | job) _varve_names "$1" "$2" ;;
-    vm) ls "$(_varve_home)/vms" 2>/dev/null ;;
+    vm)
+      LC_ALL=C find "$(_varve_home)/vms/" -mindepth 1 -maxdepth 1 ! -name ".*" \
+        ! -name "*[[:cntrl:]]*" -printf "%f\n" 2>/dev/null | sort ;;
     ?*) echo "$1" | tr , "\n" ;;
   esac
 }
@@ -81,8 +85,9 @@ _varve_option() {
   _varve_values "${rest%% *}" "$2"
 }
 
-# _varve_answers WORD... CURRENT: the words before the one that is typed, and what there is of it.
-# One answer a line; "//files" stands for the names of files.
+# _varve_answers WORD... CURRENT: takes the preceding words and the unquoted start of the current one.
+# Prints one unquoted completion for each line; "//files" means file names. Names with C0, DEL, C1 or
+# bidirectional control characters are not offered.
 _varve_answers() {
   local command verbs flags takes place=0 value varve_home word
   command= varve_home=
@@ -128,7 +133,7 @@ _varve_answers() {
           fi ;;
       esac
     fi
-  } | while read -r word; do
-    case $word in "$1"* | //files) echo "$word" ;; esac
-  done
+  } | start=$1 LC_ALL=C awk '
+    /[\001-\037\177]|\302[\200-\237]|\330\234|\342\200[\216\217\250-\256]|\342\201[\246-\251]/ { next }
+    substr($0, 1, length(ENVIRON["start"])) == ENVIRON["start"] "" || $0 == "//files"'
 }

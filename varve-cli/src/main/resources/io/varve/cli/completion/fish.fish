@@ -1,12 +1,12 @@
-# fish asks the same functions in bash, which "varve" itself is started by.
+# Runs the shared functions in bash, which the varve launcher needs anyway. fish quotes the results.
 function __varve_complete
     set -l before (commandline -opc)
-    set -l current (commandline -ct)
+    set -l current (commandline -ct | string unescape)
     for answer in (varve_program=$before[1] bash -c $__varve_answers varve $before[2..-1] "$current")
-        if test $answer = //files
+        if contains -- $answer //files
             __fish_complete_path "$current"
         else
-            echo $answer
+            printf '%s\n' $answer
         end
     end
 end

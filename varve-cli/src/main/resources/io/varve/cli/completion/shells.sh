@@ -1,25 +1,30 @@
 
-# bash divides words at @ and =, and wants back what follows the last of them.
+# bash replaces only the text after the last word break, and inserts completions without quoting.
 _complete_varve() {
-  local line=${COMP_LINE:0:COMP_POINT} before words cut answer
-  read -ra words <<<"$line"
-  case $line in *[[:space:]]) words+=("") ;; esac
+  local line=${COMP_LINE:0:COMP_POINT} words breaks cut answer
+  # Without -r, read removes backslash quoting. The dot keeps an empty last word.
+  read -a words <<<"$line."
+  words[-1]=${words[-1]%.}
   local varve_program=${words[0]}
-  cut=${words[-1]}
-  case $COMP_WORDBREAKS in *@*) cut=${cut%"${cut##*[@=]}"} ;; *) cut= ;; esac
+  breaks=${COMP_WORDBREAKS//[^@=:]/}
+  cut=${breaks:+${words[-1]%"${words[-1]##*[$breaks]}"}}
+  # An @ breaks the word, but bash counts it as part of the text that it replaces.
+  case ${2:-} in @*) cut=${cut%@} ;; esac
   COMPREPLY=()
   while IFS= read -r answer; do
     case $answer in
-      //files) compopt -o default 2>/dev/null ;;
-      *[@/]) compopt -o nospace 2>/dev/null; COMPREPLY+=("${answer#"$cut"}") ;;
-      *) COMPREPLY+=("${answer#"$cut"}") ;;
+      //files) compopt -o default 2>/dev/null; continue ;;
+      *[@/]) compopt -o nospace 2>/dev/null ;;
     esac
+    answer=${answer#"$cut"}
+    [ -z "$answer" ] || printf -v answer %q "$answer"
+    COMPREPLY+=("$answer")
   done < <(_varve_answers "${words[@]:1}")
 }
 
 _varve() {
   local varve_program=${words[1]} answer
-  set -- "${(@)words[2,CURRENT]}"
+  set -- "${(@Q)words[2,CURRENT]}"
   local -a answers open
   while IFS= read -r answer; do
     case $answer in

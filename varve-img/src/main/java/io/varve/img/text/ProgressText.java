@@ -48,7 +48,8 @@ public final class ProgressText implements Progress {
     // Halves go to the even neighbour, as in C.
     long hundredths = (long) Math.rint(current * 100);
     long rest = hundredths % 100;
-    out.print("    (" + hundredths / 100 + (rest < 10 ? ".0" : ".") + rest + "/100%)\r");
+    out.print("    (" + hundredths / 100 + (rest < 10 ? ".0" : ".") + rest + "/100%)");
+    out.write('\r');
     out.flush();
   }
 }
