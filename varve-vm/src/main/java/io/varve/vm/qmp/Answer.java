@@ -171,6 +171,19 @@ final class Answer {
         : List.of();
   }
 
+  /// All texts, numbers and flags as text. Those of nested objects have dotted names.
+  Map<String, String> flat() {
+    Map<String, String> flat = new LinkedHashMap<>();
+    fields.forEach((name, value) -> {
+      if (value instanceof Answer part) {
+        part.flat().forEach((inner, text) -> flat.put(name + "." + inner, text));
+      } else if (value != null) {
+        flat.put(name, value.toString());
+      }
+    });
+    return flat;
+  }
+
   /// The texts of a list, as one.
   String words(String name) throws VmException {
     List<?> list = get(name, List.class);

@@ -1,31 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
-import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Map;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
-/// A node of QEMU's block graph, as `query-named-block-nodes` tells of it.
+/// A node of QEMU's block graph, as `query-named-block-nodes` reports it.
 ///
-/// @param name QEMU's own begin with `#`
-/// @param driver `qcow2`, `file`, or a filter
-/// @param file what it has open, in QEMU's words; a long chain makes it a text that was cut off
-/// @param base the same of the node beneath, empty if there is none
-/// @param size of the disk that it shows
+/// @param name starts with `#` if QEMU generated it
+/// @param driver a format, a protocol or a filter
+/// @param file the name of what it has open; QEMU truncates it for a long chain
+/// @param base the same for its backing node, or empty
+/// @param size the virtual size
+/// @param reported the few options that QEMU reports; empty if it was not asked ([ShortLook])
 record BlockNode(
-    String name,
-    String driver,
-    String file,
-    String base,
-    long size,
-    boolean direct,
-    boolean noFlush,
-    String detectZeroes) {
+    String name, String driver, String file, String base, long size, Map<String, String> reported) {
   static final String OURS = "varve-";
+
+  /// Ends the name of a layer's file node if [DiskSettings] were stored for the disk.
+  static final String FILE = "-file";
 
   static BlockNode of(Answer node) throws VmException {
     Answer cache = node.part("cache");
@@ -35,9 +28,13 @@ record BlockNode(
         node.text("file"),
         node.textOrNone("backing_file"),
         node.part("image").number("virtual-size"),
-        cache.flag("direct"),
-        cache.flag("no-flush"),
-        node.text("detect_zeroes"));
+        Map.of(
+            "cache.direct",
+            String.valueOf(cache.flag("direct")),
+            "cache.no-flush",
+            String.valueOf(cache.flag("no-flush")),
+            "detect-zeroes",
+            node.text("detect_zeroes")));
   }
 
   static String nameOf(UUID layer) {
@@ -48,83 +45,8 @@ record BlockNode(
     return name.startsWith(OURS);
   }
 
-  /// QEMU gave the name, and removes the node when nothing needs it.
+  /// True if QEMU generated the name. It removes such a node with its last user.
   boolean isNameless() {
     return name.startsWith("#");
-  }
-
-  /// The options of a layer's format: those of this node, which it follows or is.
-  ///
-  /// @param file the node of its file, by name or as options
-  /// @param base the node beneath, by name; null for none
-  Map<String, @Nullable Object> format(String newName, Object file, @Nullable String base) {
-    Map<String, @Nullable Object> options = format(newName, file);
-    options.put("backing", base);
-    return options;
-  }
-
-  /// As above, with the base that the layer's header names.
-  Map<String, @Nullable Object> format(String newName, Object file) {
-    return Json.object(
-        "driver",
-        "qcow2",
-        "node-name",
-        newName,
-        "discard",
-        "unmap",
-        "detect-zeroes",
-        detectZeroes,
-        "cache",
-        cache(),
-        "file",
-        file);
-  }
-
-  /// The options of an empty disk in the place of this one.
-  Map<String, @Nullable Object> empty(String newName) {
-    return Json.object(
-        "driver",
-        "null-co",
-        "node-name",
-        newName,
-        "size",
-        size,
-        "read-zeroes",
-        true,
-        "detect-zeroes",
-        detectZeroes,
-        "cache",
-        cache());
-  }
-
-  /// QEMU has a driver for files, and one for devices, and each refuses what the other takes.
-  private static String driverOf(Path path) {
-    return Files.exists(path) && !Files.isRegularFile(path) ? "host_device" : "file";
-  }
-
-  /// The options of a file that is opened as this node's is.
-  Map<String, @Nullable Object> file(Path path, Aio aio) {
-    return Json.object(
-        "driver",
-        driverOf(path),
-        "filename",
-        path.toString(),
-        "discard",
-        "unmap",
-        "aio",
-        aio.option(),
-        "cache",
-        cache());
-  }
-
-  /// The same for a new layer, whose file node has a name.
-  Map<String, @Nullable Object> file(NewLayer layer, Aio aio) {
-    Map<String, @Nullable Object> options = file(layer.file(), aio);
-    options.put("node-name", FileNode.like(this, aio).nameUnder(nameOf(layer.id())));
-    return options;
-  }
-
-  private Map<String, @Nullable Object> cache() {
-    return Json.object("direct", direct, "no-flush", noFlush);
   }
 }

@@ -3,48 +3,83 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
-/// The disks of a VM and the nodes of its block graph, as they were when asked.
+/// The disks of a VM and the nodes of its block graph at one moment. Every block device with a
+/// medium is in exactly one of the three lists of disks.
 ///
 /// @param nodes the newest first
-/// @param devices with a file of this host
-/// @param served over NBD by a program of this host
-record BlockNodes(List<BlockNode> nodes, List<Device> devices, List<Served> served) {
-  /// How QEMU names a node of that kind. It escapes nothing.
+/// @param devices disks in a file of this host
+/// @param served disks from an NBD server on a unix socket
+/// @param others all remaining disks
+record BlockNodes(
+    List<BlockNode> nodes, List<Device> devices, List<Served> served, List<NonFileDisk> others) {
+  /// QEMU escapes nothing in this name.
   private static final Pattern SERVED = Pattern.compile("nbd\\+unix:///(.*)\\?socket=(.*)");
 
   private static final Pattern FLASH = Pattern.compile("/machine/\\w+\\.flash\\d+");
+  private static final Set<String> HOST_DEVICES = Set.of("host_device", "host_cdrom");
 
-  /// A disk of the VM with what QEMU's commands need.
+  /// A disk in a file.
   ///
-  /// @param path the device in QEMU's tree of objects
-  /// @param top the node at the top of its chain
-  record Device(VmDisk disk, String path, BlockNode top) {
-    /// Firmware or its variables, in a plain file. Flash in a qcow2 image is a disk like others,
-    /// which has layers.
+  /// @param path the device's QOM path
+  /// @param stack the nodes from the device down to the file, without the backing chain
+  record Device(VmDisk disk, String path, List<BlockNode> stack) {
+    /// The node of the image at the top of the backing chain.
+    BlockNode top() {
+      return stack.get(topIndex());
+    }
+
+    private int topIndex() {
+      for (int i = stack.size() - 1; i >= 0; i--) {
+        if (stack.get(i).driver().equals("qcow2")) {
+          return i;
+        }
+      }
+      return Math.max(0, stack.size() - 2);
+    }
+
+    /// The nodes between the device and [#top], the device's own first.
+    List<BlockNode> filters() {
+      return stack.subList(0, topIndex());
+    }
+
+    /// The name of the node that the device is attached to.
+    String root() {
+      return stack.getFirst().name();
+    }
+
+    BlockNode fileNode() {
+      return stack.getLast();
+    }
+
+    boolean isOnFlashDevice() {
+      return FLASH.matcher(path).matches();
+    }
+
+    /// True for firmware or its variables in a raw file. Flash in a qcow2 image counts as a disk.
     boolean isFlash() {
-      return FLASH.matcher(path).matches() && !top.driver().equals("qcow2");
+      return isOnFlashDevice() && !top().driver().equals("qcow2");
     }
   }
 
-  /// A disk that the VM has from a server.
+  /// A disk from an NBD server.
   ///
-  /// @param path the device in QEMU's tree of objects, or its id
-  /// @param node the name of the one at the top
-  /// @param first true if the VM has no disk before it that its guest can write to
+  /// @param path the device's QOM path, or its id
+  /// @param node the node that the device is attached to
+  /// @param first true if no writable disk precedes it
   record Served(ServedDisk disk, String path, String node, boolean first) {
     boolean comesFrom(GivenDisk given) {
       return disk.name().equals(given.name()) && isSame(disk.socket(), given.socket());
@@ -53,113 +88,131 @@ record BlockNodes(List<BlockNode> nodes, List<Device> devices, List<Served> serv
 
   static BlockNodes of(Monitor monitor) throws VmException {
     List<BlockNode> nodes = new ArrayList<>();
+    List<String> readOnly = new ArrayList<>();
     for (Answer node : monitor.ask("query-named-block-nodes", "flat", true).parts("return")) {
       nodes.add(BlockNode.of(node));
+      if (node.flag("ro")) {
+        readOnly.add(node.text("node-name"));
+      }
     }
-    BlockNodes found = new BlockNodes(nodes, new ArrayList<>(), new ArrayList<>());
+    BlockNodes found =
+        new BlockNodes(nodes, new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
     boolean first = true;
-    for (Answer device : monitor.ask("query-block").parts("return")) {
-      // Without a medium, or without a device that the guest sees.
-      if (device.has("inserted") && device.has("qdev")) {
-        found.add(device, monitor.socket(), first);
-        first &= device.part("inserted").flag("ro") || FLASH.matcher(device.text("qdev")).matches();
+    for (Answer device : monitor.ask("query-blockstats").parts("return")) {
+      if (isGuestDisk(device)) {
+        boolean writable = !readOnly.contains(device.text("node-name"));
+        found.add(monitor, device, writable, first);
+        first &= !writable || FLASH.matcher(device.text("qdev")).matches();
       }
     }
     return found;
   }
 
-  private void add(Answer device, Path socket, boolean first) throws VmException {
-    Answer inserted = device.part("inserted");
-    String name = inserted.text("node-name");
-    BlockNode top =
-        find(name)
-            .orElseThrow(() -> new VmException("the VM's disks change at this moment", "Retry."));
-    Path file = file(top, socket);
-    if (file != null) {
-      VmDisk disk = new VmDisk(nameOf(device), file, !inserted.flag("ro"));
-      devices.add(new Device(disk, device.text("qdev"), top));
-      return;
+  /// False for an entry of `query-blockstats` that has no medium, or no guest device.
+  static boolean isGuestDisk(Answer device) {
+    return device.has("qdev") && device.has("node-name");
+  }
+
+  /// The names of a node of `query-blockstats` and of the nodes that store its data.
+  static List<String> stackOf(Answer statistics) throws VmException {
+    List<String> names = new ArrayList<>(List.of(statistics.textOrNone("node-name")));
+    for (Answer node = statistics; node.has("parent"); ) {
+      node = node.part("parent");
+      names.add(node.textOrNone("node-name"));
     }
-    Matcher address = SERVED.matcher(inserted.text("file"));
-    if (address.matches()) {
-      ServedDisk disk = new ServedDisk(nameOf(device), address.group(1), Path.of(address.group(2)));
-      served.add(new Served(disk, device.text("qdev"), name, first));
+    return names;
+  }
+
+  private void add(Monitor monitor, Answer device, boolean writable, boolean first)
+      throws VmException {
+    List<BlockNode> stack = new ArrayList<>();
+    for (String node : stackOf(device)) {
+      stack.add(find(node).orElseThrow(() -> changed("the VM's disks are being changed")));
+    }
+    String name = nameOf(device);
+    BlockNode source = stack.getLast();
+    Matcher address = SERVED.matcher(source.file());
+    boolean qcow2 = stack.stream().anyMatch(node -> node.driver().equals("qcow2"));
+    if (source.driver().equals("file") || (qcow2 && HOST_DEVICES.contains(source.driver()))) {
+      VmDisk disk = new VmDisk(name, file(monitor, source), writable);
+      devices.add(new Device(disk, pathOf(device), stack));
+    } else if (source.driver().equals("nbd") && address.matches()) {
+      ServedDisk disk = new ServedDisk(name, address.group(1), monitor.socketAt(address.group(2)));
+      served.add(new Served(disk, device.text("qdev"), stack.getFirst().name(), first));
+    } else {
+      others.add(new NonFileDisk(name, describe(source), writable));
     }
   }
 
-  /// What a device of `query-block` is called.
+  private static String describe(BlockNode source) {
+    if (HOST_DEVICES.contains(source.driver())) {
+      return "block device " + source.file();
+    }
+    // Options in JSON, the user part of a URL and its query may hold credentials.
+    return source.file().matches("[\\w+-]+://[^/].*")
+        ? "%s disk %s"
+            .formatted(source.driver(), source.file().replaceAll("(?<=//)[^/]*@|\\?.*", ""))
+        : source.driver() + " disk";
+  }
+
+  /// The name of a device of `query-blockstats`: its drive's id, or else its own.
   static String nameOf(Answer device) throws VmException {
     String drive = device.textOrNone("device");
     return drive.isEmpty() ? shortened(device.text("qdev")) : drive;
   }
 
-  /// The id of a device that the user named, out of `/machine/peripheral/ID/virtio-backend`.
-  private static String shortened(String path) {
+  /// QEMU reports only the id of some devices, and another object may have the same id.
+  static String pathOf(Answer device) throws VmException {
+    String path = device.text("qdev");
+    return path.startsWith("/") ? path : "/machine/peripheral/" + path;
+  }
+
+  /// The id in `/machine/peripheral/ID/virtio-backend`.
+  static String shortened(String path) {
     String named = "/machine/peripheral/";
     return path.startsWith(named) ? path.substring(named.length()).replaceAll("/.*", "") : path;
   }
 
-  /// The file at the top of a chain, null if that is no file of this host.
-  private @Nullable Path file(BlockNode top, Path socket) throws VmException {
-    // The format's own text names the whole chain, and may be cut off.
-    String file = fileNode(top).orElse(top).file();
-    if (file.startsWith("json:")) {
-      byte[] options = file.substring(5).getBytes(StandardCharsets.UTF_8);
-      Answer opened = Answer.parse(options, 0, options.length);
-      file = opened.has("file") ? opened.part("file").textOrNone("filename") : "";
+  private static Path file(Monitor monitor, BlockNode source) throws VmException {
+    Path name = Path.of(source.file());
+    if (name.isAbsolute()) {
+      return name;
     }
-    int colon = file.indexOf(':');
-    if (file.isEmpty() || (colon >= 0 && !file.substring(0, colon).contains("/"))) {
-      return null;
-    }
-    Path path = Path.of(file);
-    return path.isAbsolute() ? path : folder(socket).resolve(path).normalize();
-  }
-
-  private static Path folder(Path socket) throws VmException {
-    try {
-      return QemuProcess.listeningOn(socket)
-          .orElseThrow(() -> new IOException("no process of this user listens on " + socket))
-          .folder();
-    } catch (IOException e) {
-      throw new VmException(
-          "cannot tell the folder that the VM's disks lie in: " + e.getMessage(),
-          "Give QEMU absolute paths.",
-          e);
-    }
+    return monitor
+        .process()
+        .flatMap(process -> process.openFile(name))
+        .orElseThrow(() ->
+            new VmException(
+                "cannot find the VM's disk '%s', which has a relative path".formatted(name),
+                "Run Varve as the user of QEMU or as root, or give QEMU absolute paths."));
   }
 
   Optional<BlockNode> find(String name) {
     return nodes.stream().filter(node -> node.name().equals(name)).findFirst();
   }
 
-  /// The node of the file beneath a layer that Varve has put in place.
-  Optional<BlockNode> fileNode(BlockNode layer) {
-    return nodes.stream()
-        .filter(node -> layer.isOurs() && node.name().startsWith(layer.name() + "-f"))
-        .findFirst();
-  }
-
-  /// The VM's disk that a layer is for.
+  /// The device that has this disk.
   ///
-  /// @throws VmException if the VM has another file there than it had
+  /// @throws VmException if the device is gone, or has another file
   Device require(VmDisk wanted) throws VmException {
     for (Device device : devices) {
       if (device.disk().device().equals(wanted.device())) {
         if (!isSame(device.disk().file(), wanted.file())) {
-          throw new VmException(
-              "disk %s of the VM is not %s any more, but %s"
-                  .formatted(wanted.device(), wanted.file(), device.disk().file()),
-              "Look at the VM's disks again.");
+          throw changed(
+              "disk %s of the VM has changed from %s to %s"
+                  .formatted(wanted.device(), wanted.file(), device.disk().file()));
         }
         return device;
       }
     }
-    throw new VmException(
-        "the VM has no disk " + wanted.device() + " any more", "Look at the VM's disks again.");
+    throw changed("the VM no longer has disk " + wanted.device());
   }
 
-  /// A link may be in one of the names and not in the other.
+  private static VmException changed(String reason) {
+    return new VmException(reason, "Try again.");
+  }
+
+  /// True if both paths lead to one file. False if either leads nowhere.
   static boolean isSame(Path file, Path other) {
     try {
       return file.equals(other) || Files.isSameFile(file, other);
@@ -168,31 +221,11 @@ record BlockNodes(List<BlockNode> nodes, List<Device> devices, List<Served> serv
     }
   }
 
-  /// How QEMU reads and writes the file of a disk.
-  Aio aio(Device device, Path socket) {
-    Optional<BlockNode> file = fileNode(device.top());
-    if (file.isPresent()) {
-      return Aio.ofNode(file.get().name());
-    }
-    try {
-      return QemuProcess.listeningOn(socket)
-          .map(process -> Aio.of(process.aio(device.disk().file())))
-          .orElse(Aio.THREADS);
-    } catch (IOException _) {
-      return Aio.THREADS;
-    }
-  }
-
-  /// True if the layer's disk has it at the top of its chain.
+  /// True if the layer is at the top of its disk's chain.
   boolean has(NewLayer layer) {
     return devices.stream()
         .map(Device::disk)
         .anyMatch(disk ->
             disk.device().equals(layer.disk().device()) && isSame(disk.file(), layer.file()));
-  }
-
-  /// The node of a layer that Varve has added, in use or not.
-  Optional<BlockNode> find(NewLayer layer) {
-    return find(BlockNode.nameOf(layer.id()));
   }
 }

@@ -27,30 +27,29 @@ final class ChainLook {
 
   /// False where the newest layer was opened by others: QEMU would forget their options.
   boolean at(VmDisk disk, @Nullable String base) throws VmException {
+    if (Preconditions.isMigrating(monitor)) {
+      return false;
+    }
     ChainNames names = ChainNames.of(monitor);
     if (names.haveOthers()) {
       letGo(monitor, BlockNodes.of(monitor));
       names = ChainNames.of(monitor);
     }
-    BlockNodes found = ShortLook.of(monitor);
-    BlockNodes nodes = found == null ? BlockNodes.of(monitor) : found;
-    Device device = nodes.require(disk);
+    Device device = ShortLook.orFull(monitor).require(disk);
     BlockNode top = device.top();
     if (!top.isOurs()) {
       return false;
     }
-    Aio aio = nodes.aio(device, monitor.socket());
+    DiskSettings settings = DiskSettings.of(monitor, device);
     String node = null;
     if (base != null) {
       Path file = disk.file().resolveSibling(base);
       node = freeName(names, top.name() + BASE);
-      Map<String, @Nullable Object> options = top.format(node, top.file(file, aio));
-      options.put("read-only", true);
-      monitor.ask("blockdev-add", options);
+      monitor.ask("blockdev-add", settings.base(node, file));
     }
     try {
-      String file = nodes.fileNode(top).orElseThrow().name();
-      Map<String, ?> options = top.format(top.name(), file, node);
+      Map<String, @Nullable Object> options = settings.format(top.name());
+      options.putAll(Json.object("file", device.fileNode().name(), "backing", node));
       monitor.ask("blockdev-reopen", "options", List.of(options));
     } catch (RefusalException e) {
       if (node != null) {
@@ -74,8 +73,10 @@ final class ChainLook {
     letGo(monitor, oldNodes(before));
   }
 
-  private static void letGo(Monitor monitor, Collection<String> old) throws VmException {
+  /// Deletes those of these nodes that nothing uses. QEMU removes nameless nodes by itself.
+  static void letGo(Monitor monitor, Collection<String> old) throws VmException {
     List<String> left = new ArrayList<>(old);
+    left.removeIf(name -> name.startsWith("#"));
     boolean found = true;
     // One that was refused may have been used by one that went after it.
     while (found) {
@@ -99,7 +100,7 @@ final class ChainLook {
     Set<String> beneath = new HashSet<>();
     // The newest come first, and so does a layer before its base.
     for (BlockNode node : nodes.nodes()) {
-      boolean ours = node.isOurs() && (!node.base().isEmpty() || node.name().contains(BASE));
+      boolean ours = node.isOurs() && (!node.base().isEmpty() || node.name().matches(".*" + BASE + "2?"));
       if (ours || (beneath.contains(node.file()) && !node.isNameless())) {
         names.add(node.name());
         beneath.add(node.base());

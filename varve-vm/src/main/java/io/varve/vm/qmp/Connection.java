@@ -2,6 +2,7 @@
 package io.varve.vm.qmp;
 
 import io.varve.engine.vm.VmException;
+import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -38,6 +39,9 @@ final class Connection implements LineSocket.Listener {
   /// An answer to a former client must not pass for one to this.
   private final AtomicLong lastId = new AtomicLong(System.nanoTime());
 
+  /// The lines of an incomplete message. Only the reading thread uses it.
+  private final ByteArrayOutputStream pretty = new ByteArrayOutputStream();
+
   private final LineSocket socket;
   private volatile @Nullable IOException ended;
 
@@ -69,7 +73,28 @@ final class Connection implements LineSocket.Listener {
 
   @Override
   public void heard(byte[] line, int length) throws IOException {
-    Answer answer = Answer.parse(line, 0, length);
+    boolean brace = length == 1 || (length == 2 && line[1] == '\r');
+    if (pretty.size() == 0 && !(brace && line[0] == '{')) {
+      dispatch(Answer.parse(line, 0, length));
+      return;
+    }
+    // With -qmp-pretty an object spans lines, and only its outer braces are not indented.
+    int start = 0;
+    while (start < length && line[start] == ' ') {
+      start++;
+    }
+    pretty.write(line, start, length - start);
+    if (pretty.size() > LONGEST_LINE) {
+      throw new IOException("received a message of more than " + LONGEST_LINE + " bytes");
+    }
+    if (brace && line[0] == '}') {
+      byte[] whole = pretty.toByteArray();
+      pretty.reset();
+      dispatch(Answer.parse(whole, 0, whole.length));
+    }
+  }
+
+  private void dispatch(Answer answer) throws VmException {
     if (!greeting.isDone()) {
       // What a former client did not wait for may come before it.
       if (answer.has("QMP")) {

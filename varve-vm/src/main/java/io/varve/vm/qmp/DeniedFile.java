@@ -3,27 +3,17 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.VmException;
 import io.varve.vm.FileGuards;
-import java.io.IOException;
 import java.nio.file.Path;
 
-/// A file that QEMU was to open.
-///
-/// @param socket where it listens
-record DeniedFile(Path socket, Path file) {
-  /// The refusal, with what lets QEMU open the file where the host denied it.
-  VmException explain(RefusalException e) {
+/// A file that QEMU failed to open.
+record DeniedFile(Monitor monitor, Path file) {
+  /// The refusal, with a fix if the host denied access.
+  VmException explain(RefusalException e) throws VmException {
     if (!String.valueOf(e.getMessage()).contains("Permission denied")) {
       return e;
     }
-    FileGuards guards;
-    try {
-      guards =
-          QemuProcess.listeningOn(socket)
-              .map(process -> FileGuards.of(process.home()))
-              .orElse(FileGuards.UNKNOWN);
-    } catch (IOException _) {
-      guards = FileGuards.UNKNOWN;
-    }
+    FileGuards guards =
+        monitor.process().map(process -> FileGuards.of(process.home())).orElse(FileGuards.UNKNOWN);
     Path folder = file.toAbsolutePath().resolveSibling("");
     return new VmException(String.valueOf(e.getMessage()), guards.cure(folder), e);
   }

@@ -27,14 +27,10 @@ abstract class DiskOrder {
   /// @throws VmException if the VM has others in the place of these disks
   DiskOrder(Monitor monitor, BlockNodes nodes, List<VmDisk> disks) throws VmException {
     this.monitor = monitor;
+    Preconditions.requireNoMigration(monitor);
     for (VmDisk disk : disks) {
       Device device = nodes.require(disk);
-      if (!device.top().driver().equals("qcow2")) {
-        throw new VmException(
-            "disk %s of the VM is read through '%s' and not as a qcow2 image"
-                .formatted(disk.device(), device.top().driver()),
-            "Start the VM without that filter.");
-      }
+      Preconditions.requireQcow2(device);
       devices.add(device);
     }
   }

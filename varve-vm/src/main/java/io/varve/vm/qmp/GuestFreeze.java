@@ -17,7 +17,7 @@ import java.util.random.RandomGenerator;
 /// | freezes   | host flushes,   | thaws           |
 /// |           | disks switch    |                 |
 /// ```
-final class GuestFreeze implements Freeze {
+final class GuestFreeze implements Freeze, AutoCloseable {
   private static final String THAW = "guest-fsfreeze-thaw";
 
   private final Path socket;
@@ -88,6 +88,12 @@ final class GuestFreeze implements Freeze {
     } catch (VmException _) {
       return thaw(socket, number(), patience.agent(), until(patience.frozen()));
     }
+  }
+
+  /// Frees the agent's socket, also if nothing was frozen.
+  @Override
+  public void close() {
+    agent.close();
   }
 
   /// Thaws the guest over a connection of its own. False if no answer came; an agent that is busy,

@@ -22,7 +22,8 @@ final class ImageOrder extends DiskOrder {
 
   @Override
   List<Map<String, ?>> actions() {
-    return nodes().stream()
+    return devices().stream()
+        .map(BlockNodes.Device::root)
         .<Map<String, ?>>map(node ->
             Json.object(
                 "type",

@@ -20,23 +20,32 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     GuestFreeze connect() throws VmException;
   }
 
+  /// Lists the parts of the VM's state that a snapshot leaves out.
+  interface Omissions {
+    List<String> list() throws VmException;
+  }
+
+  private final Omissions omissions;
   private final Monitor monitor;
   private final Guest guest;
 
   /// While the VM lacks disks, and its guest stands.
   private @Nullable ExitDelay lent;
 
-  ImageSnapshots(Monitor monitor, Guest guest) {
+  ImageSnapshots(Monitor monitor, Guest guest, Omissions omissions) {
+    this.omissions = omissions;
     this.monitor = monitor;
     this.guest = guest;
   }
 
   @Override
   public SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException {
+    List<String> omitted = omissions.list();
     if (quiesce) {
-      try (ExitDelay _ = new ExitDelay(QmpVm.LONGEST_EXIT)) {
-        GuestFreeze freeze = guest.connect();
-        return new QuietSwitch(monitor, new ImageOrder(monitor, disks, name), freeze).run();
+      try (ExitDelay _ = new ExitDelay(QmpVm.LONGEST_EXIT);
+          GuestFreeze freeze = guest.connect()) {
+        ImageOrder order = new ImageOrder(monitor, disks, name);
+        return new QuietSwitch(monitor, order, freeze).run().and(omitted);
       }
     }
     ImageOrder order = new ImageOrder(monitor, disks, name);
@@ -44,11 +53,12 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     long start = System.nanoTime();
     order.run();
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
-    return new SwitchOutcome(0, false, pause, monitor.lostWrites());
+    return new SwitchOutcome(0, false, pause, monitor.lostWrites()).and(omitted);
   }
 
   @Override
   public SwitchOutcome takeWithMemory(List<VmDisk> disks, String name) throws VmException {
+    List<String> omitted = omissions.list();
     ImageOrder order = new ImageOrder(monitor, disks, name);
     order.flush();
     ImageJob.SAVE.dismiss(monitor);
@@ -60,7 +70,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     if (failure != null) {
       throw failure;
     }
-    return new SwitchOutcome(0, true, pause, monitor.lostWrites());
+    return new SwitchOutcome(0, true, pause, monitor.lostWrites()).and(omitted);
   }
 
   @Override
@@ -95,7 +105,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     VmException failure = ImageJob.LOAD.failure(monitor).orElse(null);
     if (failure != null) {
       // QEMU changes the disks first. A VM whose memory it could not read is left standing.
-      monitor.ask("system_reset");
+      GuestReset.run(monitor);
     }
     if (runs) {
       still.go();
@@ -116,9 +126,9 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
 
   @Override
   public void delete(VmDisk disk, String name, String id) throws VmException {
+    Preconditions.requireNoMigration(monitor);
     Map<String, ?> which =
-        Json.object(
-            "device", BlockNodes.of(monitor).require(disk).top().name(), "id", id, "name", name);
+        Json.object("device", BlockNodes.of(monitor).require(disk).root(), "id", id, "name", name);
     monitor.send("blockdev-snapshot-delete-internal-sync", which).await(ImageOrder.LONGEST);
   }
 
@@ -151,7 +161,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     ImageJob.SAVE.dismiss(monitor);
     Answer load = ImageJob.LOAD.ended(monitor).orElse(null);
     if (load != null && load.has("error") && !monitor.isRunning()) {
-      monitor.ask("system_reset");
+      GuestReset.run(monitor);
     }
     if (Mark.RESUME.in(BlockNodes.of(monitor)).isPresent()) {
       new Standstill(monitor).go();

@@ -11,18 +11,29 @@ import java.util.Map;
 final class LayerSwitch extends DiskOrder {
   private final List<NewLayer> layers;
   private final NewNodes opened;
+  private final List<DiskSettings> settings = new ArrayList<>();
+  private final List<String> overlays = new ArrayList<>();
 
   /// @throws VmException if the VM's disks are not those that the layers are for
   LayerSwitch(Monitor monitor, List<NewLayer> layers, BlockNodes nodes) throws VmException {
     super(monitor, nodes, layers.stream().map(NewLayer::disk).toList());
     this.layers = List.copyOf(layers);
-    opened = new NewNodes(monitor, nodes);
+    opened = new NewNodes(monitor);
+    for (BlockNodes.Device device : devices()) {
+      Preconditions.requireSwitchable(monitor, nodes, device);
+      settings.add(DiskSettings.of(monitor, device));
+    }
+  }
+
+  /// Settings that the new layers may have lost.
+  List<String> warnings() {
+    return settings.stream().flatMap(disk -> disk.warnings().stream()).toList();
   }
 
   @Override
   void prepare() throws VmException {
     for (int i = 0; i < layers.size(); i++) {
-      opened.open(devices().get(i), layers.get(i), false);
+      overlays.add(opened.overlay(settings.get(i), layers.get(i)));
     }
   }
 
@@ -38,9 +49,9 @@ final class LayerSwitch extends DiskOrder {
     List<Map<String, ?>> actions = new ArrayList<>();
     for (int i = 0; i < layers.size(); i++) {
       Map<String, ?> which =
-          Json.object("node", devices().get(i).top().name(), "overlay", opened.name(i));
+          Json.object("node", devices().get(i).top().name(), "overlay", overlays.get(i));
       actions.add(Json.object("type", "blockdev-snapshot", "data", which));
-      actions.addAll(bitmaps.copy(devices().get(i).top().name(), opened.name(i)));
+      actions.addAll(bitmaps.copy(devices().get(i).top().name(), overlays.get(i)));
     }
     return actions;
   }

@@ -5,31 +5,38 @@ import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.vm.qmp.BlockNodes.Device;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/// Takes disks away from a VM for a time in which others change their images. The guest stands
-/// meanwhile, on empty disks of the same size; these have the options that the disks are to have
-/// again.
+/// Makes a VM close images so that Varve can change them. Meanwhile the guest is paused, and its
+/// devices have empty placeholders of the same size.
 final class LentDisks {
   private static final String EMPTY = "varve-empty";
   private static final int RAN = 512;
 
   private final Monitor monitor;
+  private final DriveSwap drives;
 
   LentDisks(Monitor monitor) {
     this.monitor = monitor;
+    drives = new DriveSwap(monitor);
   }
 
   void take(List<VmDisk> disks) throws VmException {
-    BlockNodes nodes = BlockNodes.of(monitor);
+    BlockNodes nodes = drives.recover();
     List<Device> devices = new ArrayList<>();
     for (VmDisk disk : disks) {
       devices.add(nodes.require(disk));
+    }
+    Preconditions.requireReplaceable(monitor, nodes, devices);
+    for (Device device : devices) {
+      DiskSettings settings = DiskSettings.of(monitor, device);
+      // Fails now for a filter that could not be put back.
+      settings.filters("", "");
+      settings.store(monitor);
     }
     if (Mark.LENT.in(nodes).isEmpty()) {
       Mark.LENT.set(monitor, monitor.isRunning() ? RAN : 0);
@@ -37,32 +44,25 @@ final class LentDisks {
     monitor.ask("stop");
     for (int i = 0; i < devices.size(); i++) {
       Device device = devices.get(i);
-      BlockNode top = device.top();
-      String empty = nodes.aio(device, monitor.socket()).nodeOf(EMPTY + i);
-      monitor.ask("blockdev-add", top.empty(empty));
-      monitor.ask("qom-set", "path", device.path(), "property", "drive", "value", empty);
-      close(nodes, top, device.disk().file());
+      BlockNode old = device.stack().getFirst();
+      monitor.ask(
+          "blockdev-add",
+          Json.object(
+              "driver",
+              "null-co",
+              "node-name",
+              EMPTY + i,
+              "size",
+              old.size(),
+              "read-zeroes",
+              true));
+      drives.swap(device.path(), old.name(), EMPTY + i);
     }
-  }
-
-  /// QEMU closes nodes without a name by itself.
-  private void close(BlockNodes nodes, BlockNode top, Path file) throws VmException {
-    if (!top.isNameless()) {
-      monitor.ask("blockdev-del", "node-name", top.name());
-    }
-    for (BlockNode node : nodes.nodes()) {
-      if (!node.isNameless() && node != top && node.file().equals(file.toString())) {
-        try {
-          monitor.ask("blockdev-del", "node-name", node.name());
-        } catch (RefusalException _) {
-          // It went with the node above.
-        }
-      }
-    }
+    drives.close(nodes, disks.stream().map(VmDisk::file).toList());
   }
 
   void giveBack(List<NewLayer> disks) throws VmException {
-    BlockNodes nodes = BlockNodes.of(monitor);
+    BlockNodes nodes = drives.recover();
     Optional<BlockNode> mark = Mark.LENT.in(nodes);
     if (mark.isEmpty()) {
       return;
@@ -71,23 +71,29 @@ final class LentDisks {
     for (NewLayer disk : disks) {
       Answer device = lent.remove(disk.disk().device());
       if (device != null) {
-        BlockNode empty = nodes.find(nodeOf(device)).orElseThrow();
-        String name = BlockNode.nameOf(disk.id());
-        if (nodes.find(name).isEmpty()) {
-          monitor.ask(
-              "blockdev-add", empty.format(name, empty.file(disk, Aio.ofNode(empty.name()))));
-        }
-        monitor.ask("qom-set", "path", device.text("qdev"), "property", "drive", "value", name);
+        reopen(nodes, device, disk);
       }
     }
     if (lent.isEmpty()) {
       deleteEmpty();
-      monitor.ask("system_reset");
+      GuestReset.run(monitor);
       if (mark.get().size() > 0) {
         monitor.ask("cont");
       }
       Mark.LENT.clear(monitor);
     }
+  }
+
+  private void reopen(BlockNodes nodes, Answer device, NewLayer disk) throws VmException {
+    // An interrupted attempt may have left the image open.
+    drives.close(nodes, List.of(disk.file()));
+    String name = disk.disk().device();
+    String path = BlockNodes.pathOf(device);
+    BlockNode empty = nodes.find(device.text("node-name")).orElseThrow();
+    DiskSettings settings =
+        DiskSettings.stored(monitor, name, path)
+            .orElseGet(() -> DiskSettings.ofPlaceholder(name, path, empty));
+    drives.swap(path, empty.name(), new NewNodes(monitor).stack(settings, disk));
   }
 
   private void deleteEmpty() throws VmException {
@@ -98,18 +104,14 @@ final class LentDisks {
     }
   }
 
-  /// The devices that have an empty disk, by name.
+  /// The devices that have a placeholder, by name.
   private Map<String, Answer> lent() throws VmException {
     Map<String, Answer> lent = new HashMap<>();
-    for (Answer device : monitor.ask("query-block").parts("return")) {
-      if (device.has("inserted") && device.has("qdev") && nodeOf(device).startsWith(EMPTY)) {
+    for (Answer device : monitor.ask("query-blockstats").parts("return")) {
+      if (BlockNodes.isGuestDisk(device) && device.text("node-name").startsWith(EMPTY)) {
         lent.put(BlockNodes.nameOf(device), device);
       }
     }
     return lent;
-  }
-
-  private static String nodeOf(Answer device) throws VmException {
-    return device.part("inserted").text("node-name");
   }
 }

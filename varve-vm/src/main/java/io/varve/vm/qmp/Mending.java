@@ -22,7 +22,7 @@ final class Mending {
     if (thaw) {
       thaw();
     }
-    BlockNodes nodes = BlockNodes.of(monitor);
+    BlockNodes nodes = new DriveSwap(monitor).recover();
     if (Mark.MEMORY.in(nodes).isPresent()) {
       Migration migration = new Migration(monitor);
       migration.cancel();
@@ -30,7 +30,7 @@ final class Mending {
     }
     if (Mark.RESET.in(nodes).isPresent()) {
       if (Exchange.hasBegun(nodes)) {
-        monitor.ask("system_reset");
+        GuestReset.run(monitor);
       }
       Mark.RESET.clear(monitor);
     }
@@ -39,10 +39,8 @@ final class Mending {
       new Standstill(monitor).go();
     }
     for (NewLayer layer : unused) {
-      if (nodes.find(layer).isPresent()) {
-        // A refusal is passed on: the layer is in use, and its file must stay.
-        monitor.ask("blockdev-del", "node-name", BlockNode.nameOf(layer.id()));
-      }
+      // A refusal is passed on: the layer is in use, and its file must stay.
+      NewNodes.closeUnused(monitor, nodes, layer);
     }
   }
 

@@ -4,6 +4,7 @@ package io.varve.vm.qmp;
 import io.varve.engine.vm.VmException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -27,6 +28,18 @@ final class Migration {
 
   private static final Set<String> BROKEN = Set.of("", "none", "failed", "cancelling", "cancelled");
   private static final Set<String> OVER = Set.of("", "none", "failed", "cancelled", "completed");
+
+  /// Capabilities that need no counterpart in the QEMU that loads the file.
+  private static final Set<String> HARMLESS =
+      Set.of(
+          "events",
+          "background-snapshot",
+          "auto-converge",
+          "dirty-limit",
+          "xbzrle",
+          "zero-blocks",
+          "late-block-activate",
+          "validate-uuid");
 
   /// How far it is.
   ///
@@ -59,7 +72,9 @@ final class Migration {
           "QEMU cannot save the memory of this VM: " + former.words("blocked-reasons"),
           "Take the snapshot without memory.");
     }
-    bandwidth = monitor.ask("query-migrate-parameters").part("return").number("max-bandwidth");
+    Answer parameters = monitor.ask("query-migrate-parameters").part("return");
+    requirePlainStream(parameters);
+    bandwidth = parameters.number("max-bandwidth");
     Mark.MEMORY.set(monitor, bandwidth);
     monitor.ask("migrate-set-parameters", "max-bandwidth", FAST);
     set("events", true);
@@ -72,6 +87,25 @@ final class Migration {
       return true;
     } catch (RefusalException _) {
       return false;
+    }
+  }
+
+  /// A new QEMU reads the file with default settings, and the file must hold all memory.
+  private void requirePlainStream(Answer parameters) throws VmException {
+    List<String> set = new ArrayList<>();
+    for (Answer capability : monitor.ask("query-migrate-capabilities").parts("return")) {
+      if (capability.flag("state") && !HARMLESS.contains(capability.text("capability"))) {
+        set.add(capability.text("capability"));
+      }
+    }
+    if (!parameters.textOrNone("tls-creds").isEmpty()) {
+      set.add("tls-creds");
+    }
+    if (!set.isEmpty()) {
+      throw new VmException(
+          "the saved memory could not be resumed, because the VM has these migration settings: "
+              + String.join(", ", set),
+          "Turn them off, or omit --memory.");
     }
   }
 
@@ -99,7 +133,7 @@ final class Migration {
       try {
         monitor.ask("migrate", "channels", channels(file));
       } catch (RefusalException e) {
-        throw new DeniedFile(monitor.socket(), file).explain(e);
+        throw new DeniedFile(monitor, file).explain(e);
       }
     } else {
       // The migration ends before the program that writes the file: its name tells when.
@@ -219,7 +253,7 @@ final class Migration {
     return monitor.ask("query-migrate").part("return");
   }
 
-  private static boolean isUnderWay(Answer migration) {
+  static boolean isUnderWay(Answer migration) {
     return !OVER.contains(migration.textOrNone("status"));
   }
 

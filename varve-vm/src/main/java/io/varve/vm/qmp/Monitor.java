@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -38,6 +39,8 @@ final class Monitor implements Closeable {
   private final Set<String> lostWrites = new LinkedHashSet<>();
   private Connection connection;
   private int orders;
+  private boolean searched;
+  private @Nullable QemuProcess process;
 
   private Monitor(Path socket, Patience patience) throws VmException {
     this.socket = socket;
@@ -81,6 +84,28 @@ final class Monitor implements Closeable {
     return socket;
   }
 
+  /// QEMU's process, or empty if this user cannot see it.
+  Optional<QemuProcess> process() throws VmException {
+    if (!searched) {
+      process = QemuProcess.behind(this).orElse(null);
+      searched = true;
+    }
+    return Optional.ofNullable(process);
+  }
+
+  /// Resolves the name of a socket that QEMU reports. If QEMU's start directory is unknown, a
+  /// relative name is taken to be beside the monitor.
+  Path socketAt(String name) throws VmException {
+    Path path = Path.of(name);
+    if (path.isAbsolute()) {
+      return path;
+    }
+    return process()
+        .map(qemu -> qemu.folder().resolve(path).normalize())
+        .filter(Files::exists)
+        .orElse(socket.resolveSibling(path));
+  }
+
   Patience patience() {
     return patience;
   }
@@ -122,7 +147,7 @@ final class Monitor implements Closeable {
 
   /// Sends a command whose answer is fetched later.
   Call send(String command, Map<String, ?> arguments) throws VmException {
-    if (!command.startsWith("query-")) {
+    if (!command.matches("query-.*|qom-get|qom-list")) {
       orders++;
     }
     if (!connection.isOpen()) {

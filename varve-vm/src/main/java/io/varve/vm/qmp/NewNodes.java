@@ -3,53 +3,76 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmException;
-import io.varve.vm.qmp.BlockNodes.Device;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
-/// New layers that QEMU has opened for a verb, and closes again if the verb fails.
+/// Opens new layers in QEMU, and closes them again if the operation fails.
 final class NewNodes {
-  private final Monitor monitor;
-  private final BlockNodes former;
-  private final List<String> names = new ArrayList<>();
+  private static final String FILTERS = "-top";
 
-  /// @param former what the VM had before
-  NewNodes(Monitor monitor, BlockNodes former) {
+  private final Monitor monitor;
+  private final List<String> added = new ArrayList<>();
+
+  NewNodes(Monitor monitor) {
     this.monitor = monitor;
-    this.former = former;
   }
 
-  /// Opens a layer as the disk's present one is.
-  ///
-  /// @param whole true to open the chain beneath it too; false for a layer that will lie on what
-  ///   the disk has: QEMU would open that a second time
-  void open(Device device, NewLayer layer, boolean whole) throws VmException {
-    BlockNode like = device.top();
+  /// Opens a layer without a backing file, for `blockdev-snapshot`. Returns its node.
+  String overlay(DiskSettings settings, NewLayer layer) throws VmException {
     String name = BlockNode.nameOf(layer.id());
-    Map<String, ?> file = like.file(layer, former.aio(device, monitor.socket()));
+    Map<String, @Nullable Object> options = settings.layer(name, layer.file());
+    options.put("backing", null);
+    settings.store(monitor);
+    add(layer, name, options);
+    return name;
+  }
+
+  /// Opens a layer with its backing chain and the disk's filters. Returns the node for the device.
+  String stack(DiskSettings settings, NewLayer layer) throws VmException {
+    String name = BlockNode.nameOf(layer.id());
+    Map<String, ?> filters = settings.filters(name + FILTERS, name).orElse(null);
+    settings.store(monitor);
+    add(layer, name, settings.layer(name, layer.file()));
+    if (filters == null) {
+      return name;
+    }
+    add(layer, name + FILTERS, filters);
+    return name + FILTERS;
+  }
+
+  private void add(NewLayer layer, String name, Map<String, ?> options) throws VmException {
     try {
-      monitor.ask("blockdev-add", whole ? like.format(name, file) : like.format(name, file, null));
+      monitor.ask("blockdev-add", options);
     } catch (RefusalException e) {
       close(e);
-      throw new DeniedFile(monitor.socket(), layer.file()).explain(e);
+      throw new DeniedFile(monitor, layer.file()).explain(e);
     }
-    names.add(name);
+    added.add(name);
   }
 
-  String name(int index) {
-    return names.get(index);
-  }
-
-  /// Closes them, after a failure that did not put them to use.
+  /// Closes the nodes after a failure that left them unused.
   void close(VmException why) {
-    for (String name : names) {
+    for (String name : added.reversed()) {
       try {
         monitor.ask("blockdev-del", "node-name", name);
       } catch (VmException e) {
         why.addSuppressed(e);
       }
     }
-    names.clear();
+    added.clear();
+  }
+
+  /// Closes the nodes of a layer that an interrupted operation opened.
+  ///
+  /// @throws RefusalException if the layer is in use
+  static void closeUnused(Monitor monitor, BlockNodes nodes, NewLayer layer) throws VmException {
+    String name = BlockNode.nameOf(layer.id());
+    for (String node : List.of(name + FILTERS, name)) {
+      if (nodes.find(node).isPresent()) {
+        monitor.ask("blockdev-del", "node-name", node);
+      }
+    }
   }
 }

@@ -6,53 +6,68 @@ import io.varve.engine.vm.VmFile;
 import io.varve.vm.TpmState;
 import io.varve.vm.qmp.BlockNodes.Device;
 import java.io.IOException;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/// Finds the small files that belong to a VM's state: the flash that its firmware writes variables
-/// to, and the state of its TPM. What nothing tells of is left out.
-final class OwnFiles {
-  private static final String UNIX = "unix:";
-
-  private OwnFiles() {}
-
-  static List<VmFile> of(Monitor monitor, BlockNodes nodes) throws VmException {
-    List<VmFile> files = new ArrayList<>();
-    nodes.devices().stream()
-        .filter(device -> device.isFlash() && device.disk().writable())
-        // Firmware comes first, its variables last.
-        .reduce((_, last) -> last)
-        .map(Device::disk)
-        .ifPresent(flash -> files.add(new VmFile("uefi-vars", flash.file())));
-    try {
-      Optional<Path> tpm = tpmSocket(monitor);
-      if (tpm.isPresent()) {
-        QemuProcess.listeningOn(tpm.get())
-            .flatMap(OwnFiles::tpmFolder)
-            .map(TpmState::in)
-            .ifPresent(files::addAll);
+/// The small files that belong to a VM's state: its UEFI variables and the state of its TPM.
+///
+/// @param omissions a sentence for each such part that a snapshot cannot include
+record OwnFiles(List<VmFile> files, List<String> omissions) {
+  static OwnFiles of(Monitor monitor, BlockNodes nodes) throws VmException {
+    OwnFiles own = new OwnFiles(new ArrayList<>(), new ArrayList<>());
+    // Firmware comes first, its variables last.
+    for (Device device : nodes.devices().reversed()) {
+      if (device.isFlash() && device.disk().writable()) {
+        Path file = device.disk().file();
+        if (own.files.isEmpty()) {
+          own.files.add(new VmFile("uefi-vars", file));
+        } else {
+          own.omissions.add("The writable firmware " + file + " is not part of the snapshot.");
+        }
       }
-    } catch (IOException | InvalidPathException _) {
-      // This QEMU knows no TPM, or the TPM's process is another user's.
     }
-    return files;
+    for (Answer tpm : tpms(monitor)) {
+      own.addTpm(monitor, tpm.part("options"));
+    }
+    return own;
   }
 
-  private static Optional<Path> tpmSocket(Monitor monitor) throws IOException {
-    for (Answer tpm : monitor.ask("query-tpm").parts("return")) {
-      Answer options = tpm.part("options");
-      if (options.text("type").equals("emulator")) {
-        String label = options.part("data").text("chardev");
-        for (Answer chardev : monitor.ask("query-chardev").parts("return")) {
-          String name = chardev.text("filename");
-          if (chardev.text("label").equals(label) && name.startsWith(UNIX)) {
-            return QemuProcess.listeningOn(monitor.socket())
-                .map(qemu -> qemu.folder().resolve(name.substring(UNIX.length())));
-          }
-        }
+  private static List<Answer> tpms(Monitor monitor) throws VmException {
+    try {
+      return monitor.ask("query-tpm").parts("return");
+    } catch (RefusalException _) {
+      // The command exists only if QEMU was built with TPM support.
+      return List.of();
+    }
+  }
+
+  private void addTpm(Monitor monitor, Answer options) throws VmException {
+    String omitted = "The state of the VM's TPM is not part of the snapshot: ";
+    if (!options.text("type").equals("emulator")) {
+      omissions.add(omitted + "it is a device of the host.");
+      return;
+    }
+    Optional<Path> socket = socket(monitor, options.part("data").text("chardev"));
+    try {
+      Optional<QemuProcess> swtpm =
+          socket.isEmpty() ? Optional.empty() : QemuProcess.listeningOn(socket.get());
+      List<VmFile> state = swtpm.flatMap(OwnFiles::tpmFolder).map(TpmState::in).orElse(List.of());
+      files.addAll(state);
+      if (state.isEmpty()) {
+        omissions.add(omitted + "Varve cannot find the state directory of its swtpm process.");
+      }
+    } catch (IOException e) {
+      omissions.add(omitted + e.getMessage() + ".");
+    }
+  }
+
+  private static Optional<Path> socket(Monitor monitor, String label) throws VmException {
+    for (Answer chardev : monitor.ask("query-chardev").parts("return")) {
+      Optional<String> name = QemuProcess.socketOf(chardev);
+      if (chardev.text("label").equals(label) && name.isPresent()) {
+        return Optional.of(monitor.socketAt(name.get()));
       }
     }
     return Optional.empty();

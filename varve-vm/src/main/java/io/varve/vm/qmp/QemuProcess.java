@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.VmException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,53 +19,125 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// What the command line of a process tells, as `/proc` shows it.
+/// A process and its command line, as `/proc` shows them.
 ///
-/// @param home its folder in `/proc`
-/// @param folder the one that its relative paths begin in
+/// @param home its directory in `/proc`
+/// @param folder the directory that it was started in, as far as that is known
 /// @param words the program and its arguments
 record QemuProcess(Path home, Path folder, List<String> words) {
   private static final Path PROC = Path.of("/proc");
+  private static final Path ROOT = Path.of("/");
+  private static final Set<String> DAEMON = Set.of("-daemonize", "--daemonize", "-d", "--daemon");
   private static final Pattern SOCKET = Pattern.compile("socket:\\[(\\d+)]");
-
-  /// The way of input and output, in both notations of QEMU's options.
-  private static final Pattern AIO = Pattern.compile("\\baio[\"\\s]*[=:][\"\\s]*(\\w+)");
-
   private static final Pattern FLASH = Pattern.compile("/machine/\\w+\\.flash(\\d+)");
   private static final Pattern LAYER = Pattern.compile("[0-9a-f-]{36}\\.qcow2");
   private static final Pattern PLAIN = Pattern.compile("[\\w@%+=:,./-]+");
 
-  /// @throws IOException if there is no such process, or it is another user's
+  /// @param id of the process, or of one of its threads
+  /// @throws IOException if there is no such process
   static QemuProcess of(long id) throws IOException {
-    Path process = PROC.resolve(Long.toString(id));
-    String line = Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
-    List<String> words = new ArrayList<>();
-    for (String word : line.split("\0", -1)) {
-      words.add(new String(word.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8));
-    }
-    // Each word ends with a zero byte, also the last one.
+    Path home = PROC.resolve(Long.toString(id));
+    List<String> words = new ArrayList<>(List.of(text(home.resolve("cmdline")).split("\0", -1)));
+    // The last word also ends with a zero byte.
     words.removeLast();
-    Path folder = Files.readSymbolicLink(process.resolve("cwd"));
-    return new QemuProcess(process, folder, List.copyOf(words));
+    return new QemuProcess(home, startFolder(home, words), List.copyOf(words));
   }
 
-  /// The process that listens on a unix socket; empty if none does that this user may look at.
+  /// Names in `/proc` are arbitrary bytes, so malformed UTF-8 is replaced and not rejected.
+  private static String text(Path file) throws IOException {
+    return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+  }
+
+  /// A daemon changes to `/` after it has opened its files. Its environment still has the directory
+  /// of the shell that started it.
+  private static Path startFolder(Path home, List<String> words) throws IOException {
+    try {
+      Path now = Files.readSymbolicLink(home.resolve("cwd"));
+      if (now.equals(ROOT) && words.stream().anyMatch(DAEMON::contains)) {
+        for (String variable : text(home.resolve("environ")).split("\0", -1)) {
+          if (variable.startsWith("PWD=/")) {
+            return Path.of(variable.substring(4));
+          }
+        }
+      }
+      return now;
+    } catch (AccessDeniedException _) {
+      // Another user's process. Relative names then lead to no file, which callers report.
+      return home.resolve("cwd");
+    }
+  }
+
+  /// The QEMU behind a monitor, or empty if this user cannot see it.
+  static Optional<QemuProcess> behind(Monitor monitor) throws VmException {
+    List<Answer> processors = monitor.ask("query-cpus-fast").parts("return");
+    List<String> sockets = new ArrayList<>();
+    for (Answer chardev : monitor.ask("query-chardev").parts("return")) {
+      socketOf(chardev).ifPresent(sockets::add);
+    }
+    try {
+      long thread = processors.isEmpty() ? -1 : processors.getFirst().number("thread-id");
+      if (Files.exists(PROC.resolve(Long.toString(thread)))) {
+        QemuProcess found = of(thread);
+        // In a container, QEMU reports an id of another PID namespace.
+        if (sockets.stream().anyMatch(found::mentions)) {
+          return Optional.of(found.startedAbove(monitor.socket(), sockets));
+        }
+      }
+      return listeningOn(monitor.socket());
+    } catch (IOException e) {
+      throw new VmException("cannot read the VM's process in /proc: " + e, "Try again.", e);
+    }
+  }
+
+  /// The path in an entry of `query-chardev`, such as `disconnected:unix:vm.qmp,server=on`.
+  static Optional<String> socketOf(Answer chardev) throws VmException {
+    String name = chardev.text("filename").replaceFirst("^disconnected:", "");
+    return name.matches("unix:[^,].*")
+        ? Optional.of(name.substring(5).replaceFirst(",server(=on)?$", ""))
+        : Optional.empty();
+  }
+
+  private boolean mentions(String text) {
+    return words.stream().anyMatch(word -> word.contains(text));
+  }
+
+  /// Corrects the start directory from a monitor that has a relative name.
+  private QemuProcess startedAbove(Path monitor, List<String> sockets) throws IOException {
+    if (sockets.stream().anyMatch(name -> BlockNodes.isSame(folder.resolve(name), monitor))) {
+      return this;
+    }
+    Path real = monitor.toRealPath();
+    for (String socket : sockets) {
+      Path name = Path.of(socket).normalize();
+      int above = real.getNameCount() - name.getNameCount();
+      if (!name.isAbsolute() && real.endsWith(name)) {
+        return new QemuProcess(
+            home, above == 0 ? ROOT : ROOT.resolve(real.subpath(0, above)), words);
+      }
+    }
+    return this;
+  }
+
+  /// The process that listens on a unix socket, or empty if this user can see none.
   static Optional<QemuProcess> listeningOn(Path socket) throws IOException {
     Map<String, Path> sockets = new HashMap<>();
-    for (String line : Files.readAllLines(PROC.resolve("net/unix"), StandardCharsets.UTF_8)) {
+    for (String line : text(PROC.resolve("net/unix")).split("\n", -1)) {
       // Num RefCount Protocol Flags Type St Inode Path
       String[] columns = line.strip().split("\\s+", 8);
-      if (columns.length == 8 && columns[7].endsWith(String.valueOf(socket.getFileName()))) {
+      if (columns.length == 8
+          && columns[7].endsWith(String.valueOf(socket.getFileName()))
+          && columns[7].indexOf('\uFFFD') < 0) {
         sockets.put(columns[6], Path.of(columns[7]));
       }
     }
     try (var processes = Files.newDirectoryStream(PROC, "[0-9]*")) {
       for (Path process : processes) {
-        for (String inode : socketsOf(process)) {
-          Path path = sockets.get(inode);
+        for (Path open : openFiles(process)) {
+          Matcher inode = SOCKET.matcher(open.toString());
+          Path path = inode.matches() ? sockets.get(inode.group(1)) : null;
           if (path != null) {
             QemuProcess found = of(Long.parseLong(process.getFileName().toString()));
-            if (Files.isSameFile(found.folder.resolve(path), socket)) {
+            if (BlockNodes.isSame(found.folder.resolve(path), socket)) {
               return Optional.of(found);
             }
           }
@@ -76,123 +149,151 @@ record QemuProcess(Path home, Path folder, List<String> words) {
     return Optional.empty();
   }
 
-  private static Set<String> socketsOf(Path process) {
-    Set<String> inodes = new HashSet<>();
+  /// Empty if the process has exited or belongs to another user.
+  private static List<Path> openFiles(Path process) {
+    List<Path> open = new ArrayList<>();
     try (var files = Files.newDirectoryStream(process.resolve("fd"))) {
       for (Path file : files) {
-        Matcher socket = SOCKET.matcher(Files.readSymbolicLink(file).toString());
-        if (socket.matches()) {
-          inodes.add(socket.group(1));
+        try {
+          open.add(Files.readSymbolicLink(file));
+        } catch (IOException _) {
+          // Closed since the listing.
         }
       }
     } catch (IOException | DirectoryIteratorException _) {
-      // It has ended, has closed a file, or belongs to another user.
+      return List.of();
     }
-    return inodes;
+    return open;
   }
 
-  /// The sockets of its QMP monitors that have a name.
-  List<Path> monitors() {
-    List<Path> monitors = new ArrayList<>();
-    Map<String, String> chardevs = new HashMap<>();
-    for (int i = 0; i + 1 < words.size(); i++) {
-      Map<String, String> options = options(words.get(i + 1));
-      if (isOption(words.get(i), "chardev")) {
-        chardevs.put(options.getOrDefault("id", ""), options.getOrDefault("path", ""));
-      }
+  /// The open file that was given by a relative name, or empty if that is not certain.
+  Optional<Path> openFile(Path name) {
+    List<Path> open = openFiles(home);
+    Path expected = folder.resolve(name).normalize();
+    if (open.stream().anyMatch(file -> BlockNodes.isSame(file, expected))) {
+      return Optional.of(expected);
     }
-    for (int i = 0; i + 1 < words.size(); i++) {
-      Map<String, String> options = options(words.get(i + 1));
-      String first = options.getOrDefault("", "");
-      if (isOption(words.get(i), "qmp") || isOption(words.get(i), "qmp-pretty")) {
-        add(monitors, first.startsWith("unix:") ? first.substring(5) : "");
-      } else if (isOption(words.get(i), "mon") && "control".equals(options.get("mode"))) {
-        add(monitors, chardevs.getOrDefault(options.getOrDefault("chardev", first), ""));
-      }
-    }
-    return monitors;
+    return only(open.stream().filter(file -> file.endsWith(name.getFileName())).toList());
   }
 
-  private void add(List<Path> monitors, String path) {
-    if (path.isEmpty()) {
-      return;
+  /// The open file of a layer, or null if that is not certain.
+  ///
+  /// @param start of the layer's id
+  @Nullable Path openLayer(String start) {
+    List<Path> found = new ArrayList<>();
+    for (Path file : openFiles(home)) {
+      String name = String.valueOf(file.getFileName());
+      if (name.startsWith(start + "-") && LAYER.matcher(name).matches()) {
+        found.add(file);
+      }
     }
-    try {
-      monitors.add(folder.resolve(path).normalize());
-    } catch (InvalidPathException _) {
-      // No path of ours leads there.
+    return only(found).orElse(null);
+  }
+
+  private static Optional<Path> only(List<Path> files) {
+    return Set.copyOf(files).size() == 1 ? Optional.of(files.getFirst()) : Optional.empty();
+  }
+
+  /// True if a name still leads to this file from the process's current directory.
+  boolean reaches(String name, Path file) {
+    return BlockNodes.isSame(home.resolve("cwd").resolve(name), file);
+  }
+
+  /// The values of all occurrences of an option.
+  List<String> values(String option) {
+    List<String> values = new ArrayList<>();
+    for (int i = 0; i + 1 < words.size(); i++) {
+      if (isOption(words.get(i), option)) {
+        values.add(words.get(i + 1));
+      }
     }
+    return values;
   }
 
   private static boolean isOption(String word, String name) {
     return word.equals("-" + name) || word.equals("--" + name);
   }
 
-  /// Splits `first,name=value,...`; a comma in a value is written twice. The first one has no name.
-  private static Map<String, String> options(String text) {
-    Map<String, String> options = new HashMap<>();
-    for (String option : text.replace(",,", "\0").split(",", -1)) {
+  /// Splits `first,name=value,flag`, where a comma in a value is doubled. A first element without a
+  /// name is returned under the empty name.
+  static Map<String, String> options(String text) {
+    Map<String, String> options = new LinkedHashMap<>();
+    for (String option : text.replace(",,", "\0").split(",", 0)) {
       String whole = option.replace('\0', ',');
       int equals = whole.indexOf('=');
-      if (equals > 0 && !(options.isEmpty() && whole.startsWith("unix:"))) {
-        options.put(whole.substring(0, equals), whole.substring(equals + 1));
+      if (options.isEmpty() && (equals < 0 || whole.startsWith("unix:"))) {
+        options.put("", whole);
+      } else if (equals < 0) {
+        options.put(whole.replaceFirst("^no", ""), whole.startsWith("no") ? "off" : "on");
       } else {
-        options.putIfAbsent("", whole);
+        options.put(whole.substring(0, equals), whole.substring(equals + 1));
       }
     }
     return options;
   }
 
-  /// How it reads and writes a file that its command line names: `threads`, `native`, `io_uring`;
-  /// `threads` if it does not tell.
-  String aio(Path file) {
-    for (String word : words) {
-      Matcher aio = AIO.matcher(word);
-      if (word.contains(String.valueOf(file.getFileName())) && aio.find()) {
-        return aio.group(1);
+  /// The named sockets of its QMP monitors.
+  List<Path> monitors() {
+    Map<String, String> chardevs = new HashMap<>();
+    for (String chardev : values("chardev")) {
+      Map<String, String> options = options(chardev);
+      chardevs.put(options.getOrDefault("id", ""), options.getOrDefault("path", ""));
+    }
+    List<String> paths = new ArrayList<>();
+    for (int i = 0; i + 1 < words.size(); i++) {
+      Map<String, String> options = options(words.get(i + 1));
+      String first = options.getOrDefault("", "");
+      if (isOption(words.get(i), "qmp") || isOption(words.get(i), "qmp-pretty")) {
+        paths.add(
+            first.startsWith("unix:")
+                ? first.substring(5)
+                : chardevs.getOrDefault(first.replaceFirst("^chardev:", ""), ""));
+      } else if (isOption(words.get(i), "mon") && "control".equals(options.get("mode"))) {
+        paths.add(chardevs.getOrDefault(options.getOrDefault("chardev", first), ""));
       }
     }
-    return "threads";
+    // Java cannot connect to a name that is not UTF-8.
+    return paths.stream()
+        .filter(path -> !path.isEmpty() && path.indexOf('\uFFFD') < 0)
+        .map(path -> folder.resolve(path).normalize())
+        .toList();
   }
 
-  /// Flash of a VM in a plain file.
+  /// True if QEMU was told to exit when its guest is reset.
+  boolean exitsOnReboot() {
+    String action = "reset";
+    for (int i = 0; i < words.size(); i++) {
+      if (isOption(words.get(i), "no-reboot")) {
+        action = "shutdown";
+      } else if (isOption(words.get(i), "action") && i + 1 < words.size()) {
+        action = options(words.get(i + 1)).getOrDefault("reboot", action);
+      }
+    }
+    return action.equals("shutdown");
+  }
+
+  /// Flash memory in a raw file.
   record Flash(Path file, boolean writable) {}
 
-  /// What the command line gave to a device such as `/machine/system.flash1`; null if that is no
-  /// flash, or may be an image of another format.
+  /// The file of a device such as `/machine/system.flash1`, or null unless the command line gives
+  /// it a raw file by an absolute path.
   @Nullable Flash flash(String device) {
     Matcher unit = FLASH.matcher(device);
     int next = 0;
-    for (int i = 0; i + 1 < words.size() && unit.matches(); i++) {
-      Map<String, String> drive = options(words.get(i + 1));
-      if (isOption(words.get(i), "drive") && "pflash".equals(drive.get("if"))) {
-        String number = drive.getOrDefault("unit", Integer.toString(next++));
-        String file = drive.get("file");
-        if (number.equals(unit.group(1)) && "raw".equals(drive.get("format")) && file != null) {
-          return new Flash(folder.resolve(file), !"on".equals(drive.get("readonly")));
+    for (String value : unit.matches() ? values("drive") : List.<String>of()) {
+      Map<String, String> drive = options(value);
+      if ("pflash".equals(drive.get("if"))) {
+        String number = drive.getOrDefault("index", Integer.toString(next++));
+        String file = drive.getOrDefault("file", "");
+        if (drive.getOrDefault("unit", number).equals(unit.group(1))
+            && "raw".equals(drive.get("format"))
+            && file.startsWith("/")) {
+          String readOnly = drive.getOrDefault("readonly", drive.get("read-only"));
+          return new Flash(Path.of(file), !NodeOptions.isOn(readOnly));
         }
       }
     }
     return null;
-  }
-
-  /// The file of a layer that it has open; null if nobody can tell.
-  ///
-  /// @param start of the layer's id
-  @Nullable Path openLayer(String start) {
-    Set<Path> found = new HashSet<>();
-    try (var files = Files.newDirectoryStream(home.resolve("fd"))) {
-      for (Path file : files) {
-        Path open = Files.readSymbolicLink(file);
-        String name = String.valueOf(open.getFileName());
-        if (name.startsWith(start + "-") && LAYER.matcher(name).matches()) {
-          found.add(open);
-        }
-      }
-    } catch (IOException | DirectoryIteratorException _) {
-      return null;
-    }
-    return found.size() == 1 ? found.iterator().next() : null;
   }
 
   /// The command line, quoted for a shell.

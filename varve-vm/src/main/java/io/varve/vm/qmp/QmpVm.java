@@ -5,6 +5,7 @@ import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.ServedDisk;
@@ -14,9 +15,9 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmState;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -36,14 +37,14 @@ final class QmpVm implements RunningVm {
   private final RandomGenerator chance;
   private final ImageSnapshots inside;
   private @Nullable BlockNodes nodes;
-  private @Nullable List<VmFile> files;
+  private @Nullable OwnFiles files;
   private int ordersBefore;
 
   /// @param chance for numbers that no other client of the guest's agent has sent
   QmpVm(Monitor monitor, RandomGenerator chance) {
     this.monitor = monitor;
     this.chance = chance;
-    this.inside = new ImageSnapshots(monitor, this::guest);
+    this.inside = new ImageSnapshots(monitor, this::guest, () -> ownFiles().omissions());
   }
 
   @Override
@@ -59,8 +60,7 @@ final class QmpVm implements RunningVm {
   private BlockNodes nodes() throws VmException {
     BlockNodes known = nodes;
     if (known == null || ordersBefore != monitor.orders()) {
-      BlockNodes found = ShortLook.of(monitor);
-      known = found == null ? BlockNodes.of(monitor) : found;
+      known = ShortLook.orFull(monitor);
       nodes = known;
       ordersBefore = monitor.orders();
     }
@@ -76,18 +76,28 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public List<NonFileDisk> nonFileDisks() throws VmException {
+    List<NonFileDisk> disks = new ArrayList<>(nodes().others());
+    disks.addAll(GuestDevices.storage(monitor));
+    return disks;
+  }
+
+  @Override
   public List<ServedDisk> served() throws VmException {
     return nodes().served().stream().map(BlockNodes.Served::disk).toList();
   }
 
   @Override
   public void pause() throws VmException {
+    // Only a revert pauses a VM, and a reset follows.
+    Preconditions.requireNoMigration(monitor);
+    GuestReset.requirePossible(monitor);
     monitor.ask("stop");
   }
 
   @Override
   public void reset() throws VmException {
-    monitor.ask("system_reset");
+    GuestReset.run(monitor);
   }
 
   @Override
@@ -138,20 +148,35 @@ final class QmpVm implements RunningVm {
               + " systems",
           "Ask for one of the two.");
     }
-    GuestFreeze guest = order.quiesce() ? guest() : null;
     LayerSwitch disks = new LayerSwitch(monitor, layers, nodes());
+    List<String> warnings = new ArrayList<>(disks.warnings());
+    warnings.addAll(ownFiles().omissions());
     if (memory != null) {
-      return new MemorySwitch(monitor, disks, memory).run();
+      warnings.addAll(resumeWarnings());
+      return new MemorySwitch(monitor, disks, memory).run().and(warnings);
     }
-    if (guest != null) {
-      return new QuietSwitch(monitor, disks, guest).run();
+    if (order.quiesce()) {
+      try (GuestFreeze guest = guest()) {
+        return new QuietSwitch(monitor, disks, guest).run().and(warnings);
+      }
     }
     disks.prepare();
     disks.flush();
     long start = System.nanoTime();
     disks.run();
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
-    return new SwitchOutcome(0, false, pause, monitor.lostWrites());
+    return new SwitchOutcome(0, false, pause, monitor.lostWrites()).and(warnings);
+  }
+
+  private List<String> resumeWarnings() throws VmException {
+    List<String> added = GuestDevices.hotPlugged(monitor);
+    return added.isEmpty()
+        ? List.of()
+        : List.of(
+            "The recorded command line lacks these hot-plugged devices: %s. Add them to the new"
+                    .formatted(String.join(", ", added))
+                + " QEMU with device_add before 'varve vm resume', or the memory cannot be"
+                + " loaded.");
   }
 
   private void requireGuest() throws VmException {
@@ -221,23 +246,24 @@ final class QmpVm implements RunningVm {
 
   @Override
   public String definition() throws VmException {
-    try {
-      return QemuProcess.listeningOn(monitor.socket())
-          .orElseThrow(() -> new IOException("no process of this user listens there"))
-          .commandLine();
-    } catch (IOException e) {
-      throw new VmException(
-          "cannot read the command line of the VM on " + monitor.socket() + ": " + e.getMessage(),
-          "Run Varve as the user of the VM, or as root.",
-          e);
-    }
+    return monitor
+        .process()
+        .orElseThrow(() ->
+            new VmException(
+                "cannot read the command line of the VM on " + monitor.socket(),
+                "Run Varve on the VM's host, as the user of QEMU or as root."))
+        .commandLine();
   }
 
   @Override
   public List<VmFile> files() throws VmException {
-    List<VmFile> known = files;
+    return ownFiles().files();
+  }
+
+  /// They do not change while QEMU runs.
+  private OwnFiles ownFiles() throws VmException {
+    OwnFiles known = files;
     if (known == null) {
-      // QEMU has the same ones as long as it runs.
       known = OwnFiles.of(monitor, nodes());
       files = known;
     }

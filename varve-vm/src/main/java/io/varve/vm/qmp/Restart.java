@@ -8,38 +8,32 @@ import io.varve.vm.qmp.BlockNodes.Device;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Puts other contents under a VM's disks while it stands, and resets it. A VM that was paused is
-/// reset and stays paused.
+/// Replaces the contents of a VM's disks while it is paused, and resets it. A VM that was already
+/// paused stays paused.
 ///
-/// QEMU has no transaction for that. After a restart that was cut short the same one is carried out
-/// again; until then [Mark#RESET] stands in the VM.
+/// QEMU has no transaction for this. An interrupted restart is repeated with the same layers; until
+/// then the VM carries [Mark#RESET].
 final class Restart {
   private final Monitor monitor;
+  private final DriveSwap drives;
   private final BlockNodes nodes;
   private final NewNodes opened;
   private final Standstill still;
   private final List<Device> devices = new ArrayList<>();
+  private final List<String> replacements = new ArrayList<>();
 
   Restart(Monitor monitor) throws VmException {
     this.monitor = monitor;
-    nodes = BlockNodes.of(monitor);
-    opened = new NewNodes(monitor, nodes);
+    drives = new DriveSwap(monitor);
+    nodes = drives.recover();
+    opened = new NewNodes(monitor);
     still = new Standstill(monitor);
   }
 
-  /// @param goes whether the guest begins anew at once; else [Mark#RESUME] stays
+  /// @param goes whether to resume the guest; otherwise [Mark#RESUME] stays
   void on(List<NewLayer> layers, boolean goes) throws VmException {
-    for (NewLayer layer : layers) {
-      // A disk that has the layer already was reached by an earlier attempt.
-      if (!nodes.has(layer)) {
-        Device device = nodes.require(layer.disk());
-        if (nodes.find(layer).isPresent()) {
-          monitor.ask("blockdev-del", "node-name", BlockNode.nameOf(layer.id()));
-        }
-        opened.open(device, layer, true);
-        devices.add(device);
-      }
-    }
+    // An earlier attempt may have reached some disks.
+    open(layers.stream().filter(layer -> !nodes.has(layer)).toList());
     boolean resumes = Mark.RESUME.in(nodes).isPresent() || still.mark();
     if (resumes) {
       still.stop();
@@ -49,23 +43,41 @@ final class Restart {
       Exchange.mark(monitor, nodes, devices);
     }
     exchange(resumes, begun);
-    monitor.ask("system_reset");
+    GuestReset.run(monitor);
     Mark.RESET.clear(monitor);
     if (resumes && goes) {
       still.go();
     }
+    drives.close(nodes, layers.stream().map(layer -> layer.disk().file()).toList());
     ChainLook.letGo(monitor, nodes);
   }
 
-  /// @param begun some disks have other contents since an earlier attempt
+  private void open(List<NewLayer> layers) throws VmException {
+    for (NewLayer layer : layers) {
+      devices.add(nodes.require(layer.disk()));
+    }
+    Preconditions.requireReplaceable(monitor, nodes, devices);
+    try {
+      for (int i = 0; i < layers.size(); i++) {
+        NewNodes.closeUnused(monitor, nodes, layers.get(i));
+        replacements.add(opened.stack(DiskSettings.of(monitor, devices.get(i)), layers.get(i)));
+      }
+    } catch (VmException e) {
+      opened.close(e);
+      throw e;
+    }
+  }
+
+  /// @param begun an earlier attempt has replaced some disks
   private void exchange(boolean resumes, boolean begun) throws VmException {
     for (int i = 0; i < devices.size(); i++) {
-      String path = devices.get(i).path();
+      Device device = devices.get(i);
       try {
-        monitor.ask("qom-set", "path", path, "property", "drive", "value", opened.name(i));
+        drives.swap(device.path(), device.root(), replacements.get(i));
       } catch (RefusalException e) {
         if (i > 0 || begun) {
-          throw new NoAnswerException("the VM stands with other contents on some disks only", e);
+          throw new NoAnswerException(
+              "the VM is paused with only some of its disks reverted: " + e.getMessage(), e);
         }
         Mark.RESET.clear(monitor);
         if (resumes) {

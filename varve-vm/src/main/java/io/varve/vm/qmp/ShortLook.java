@@ -4,91 +4,78 @@ package io.varve.vm.qmp;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.vm.qmp.BlockNodes.Device;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Finds out which disks a VM has without QEMU's own answer to that. QEMU writes the names of all
-/// layers beneath into that of each one, and does nothing for its guest meanwhile: a second for a
-/// disk of 66 layers. Here it only counts up its nodes.
+/// Lists a VM's disks without `query-named-block-nodes`. For that command QEMU builds the name of
+/// each layer from the names of all layers below it, and the guest's I/O waits meanwhile: one
+/// second for a disk of 66 layers.
 ///
-/// The rest is told by the nodes that Varve has put on top of the disks ([FileNode]) and by the
-/// files that the process has open. Flash that is a plain file is found on the command line. A VM
-/// with anything else in its devices is asked in full ([BlockNodes#of]).
+/// This works if each disk has a layer that Varve opened, whose file is among the process's open
+/// files, or is raw flash on the command line.
 final class ShortLook {
-  private final Monitor monitor;
   private final QemuProcess process;
   private final List<BlockNode> nodes = new ArrayList<>();
   private final List<Device> devices = new ArrayList<>();
 
-  private ShortLook(Monitor monitor, QemuProcess process) {
-    this.monitor = monitor;
+  private ShortLook(QemuProcess process) {
     this.process = process;
   }
 
-  /// The disks, with the nodes at their tops and those of their files alone; null where only a full
-  /// answer tells.
-  static @Nullable BlockNodes of(Monitor monitor) throws VmException {
-    Optional<QemuProcess> process;
-    try {
-      process = QemuProcess.listeningOn(monitor.socket());
-    } catch (IOException _) {
-      return null;
-    }
-    return process.isEmpty() ? null : new ShortLook(monitor, process.get()).run();
+  /// The disks, with at least the nodes of their stacks.
+  static BlockNodes orFull(Monitor monitor) throws VmException {
+    BlockNodes found = of(monitor);
+    return found == null ? BlockNodes.of(monitor) : found;
   }
 
-  private @Nullable BlockNodes run() throws VmException {
+  /// The disks with only the nodes of their stacks, or null if the full query is needed.
+  static @Nullable BlockNodes of(Monitor monitor) throws VmException {
+    QemuProcess process = monitor.process().orElse(null);
+    if (process == null) {
+      return null;
+    }
+    ShortLook found = new ShortLook(process);
     for (Answer device : monitor.ask("query-blockstats").parts("return")) {
-      if (device.has("qdev") && device.has("node-name") && !add(device)) {
+      if (BlockNodes.isGuestDisk(device) && !found.addLayer(device) && !found.addFlash(device)) {
         return null;
       }
     }
-    return new BlockNodes(nodes, devices, List.of());
+    return new BlockNodes(found.nodes, found.devices, List.of(), List.of());
   }
 
-  private boolean add(Answer device) throws VmException {
-    String name = device.text("node-name");
-    String path = device.text("qdev");
-    if (!name.startsWith(BlockNode.OURS) || !device.has("parent")) {
-      return addFlash(device, path);
+  private boolean addLayer(Answer device) throws VmException {
+    List<String> stack = BlockNodes.stackOf(device);
+    String name = stack.getFirst();
+    if (!name.startsWith(BlockNode.OURS) || !stack.equals(List.of(name, name + BlockNode.FILE))) {
+      return false;
     }
-    String fileNode = device.part("parent").textOrNone("node-name");
-    FileNode traits = FileNode.parse(fileNode);
     Path file = process.openLayer(name.substring(BlockNode.OURS.length()));
-    if (traits == null || file == null) {
-      return false;
+    if (file != null) {
+      add(device, file, true, List.of(node(name, "qcow2", file), node(stack.get(1), "file", file)));
     }
-    BlockNode top = node(name, "qcow2", file, traits);
-    nodes.add(top);
-    nodes.add(node(fileNode, "file", file, traits));
-    devices.add(new Device(new VmDisk(BlockNodes.nameOf(device), file, true), path, top));
-    return true;
+    return file != null;
   }
 
-  private boolean addFlash(Answer device, String path) throws VmException {
-    QemuProcess.Flash flash = process.flash(path);
-    if (flash == null) {
-      return false;
+  private boolean addFlash(Answer device) throws VmException {
+    QemuProcess.Flash flash = process.flash(device.text("qdev"));
+    if (flash != null) {
+      BlockNode raw = node(device.text("node-name"), "raw", flash.file());
+      add(device, flash.file(), flash.writable(), List.of(raw));
     }
-    BlockNode top = node(device.text("node-name"), "raw", flash.file(), FileNode.PLAIN);
-    VmDisk disk = new VmDisk(BlockNodes.nameOf(device), flash.file(), flash.writable());
-    devices.add(new Device(disk, path, top));
-    return true;
+    return flash != null;
   }
 
-  private static BlockNode node(String name, String driver, Path file, FileNode traits) {
-    return new BlockNode(
-        name,
-        driver,
-        file.toString(),
-        "",
-        0,
-        traits.direct(),
-        traits.noFlush(),
-        traits.detectZeroes());
+  private void add(Answer device, Path file, boolean writable, List<BlockNode> stack)
+      throws VmException {
+    nodes.addAll(stack);
+    VmDisk disk = new VmDisk(BlockNodes.nameOf(device), file, writable);
+    devices.add(new Device(disk, BlockNodes.pathOf(device), stack));
+  }
+
+  private static BlockNode node(String name, String driver, Path file) {
+    return new BlockNode(name, driver, file.toString(), "", 0, Map.of());
   }
 }

@@ -30,7 +30,7 @@ class ChainLookTest {
          "backing": {"node-name": "varve-old", "parent": {"node-name": "varve-old-f."},
          "backing": {"node-name": "#block7"}}}\
         """
-            .formatted(top, top + "-f.")
+            .formatted(top, top + BlockNode.FILE)
             .replace('\n', ' ');
     // The process behind the socket is that of this test.
     try (FileChannel _ =
@@ -42,11 +42,12 @@ class ChainLookTest {
       List<String> orders =
           server.heard.stream()
               .map(line -> line.replaceFirst(".*\"execute\":\"([^\"]+)\".*", "$1"))
-              .filter(order -> !order.equals("query-blockstats"))
+              .filter(order -> order.startsWith("blockdev-") || order.contains("named"))
               .toList();
       assertThat(orders)
-          .startsWith("qmp_capabilities", "blockdev-add", "blockdev-reopen", "blockdev-del")
-          .doesNotContain("query-block", "query-named-block-nodes");
+          .startsWith("blockdev-add", "blockdev-reopen", "blockdev-del")
+          .doesNotContain("query-named-block-nodes");
+      assertThat(server.heard).noneMatch(line -> line.contains("\"query-block\""));
       assertThat(server.heard).anyMatch(line -> line.contains("\"varve-old\""));
       assertThat(server.heard).noneMatch(line -> line.contains("#block7"));
     }
@@ -56,9 +57,16 @@ class ChainLookTest {
     return peer -> {
       String id = peer.greet();
       while (!id.equals("none")) {
-        boolean asks = peer.last().contains("query-blockstats");
-        peer.say(
-            "{\"return\": %s, \"id\": %s}".formatted(asks ? "[" + statistics + "]" : "{}", id));
+        String result =
+            switch (peer.last().replaceFirst(".*\"execute\":\"([^\"]+)\".*", "$1")) {
+              case "query-blockstats" -> "[" + statistics + "]";
+              case "query-cpus-fast", "query-chardev" -> "[]";
+              case "qom-list" ->
+                  "[{\"name\": \"%s\"}]".formatted(DiskSettings.objectOf("/machine/vda"));
+              case "qom-get" -> "\"{\\\"stack\\\": [{}, {}]}\"";
+              default -> "{}";
+            };
+        peer.say("{\"return\": %s, \"id\": %s}".formatted(result, id));
         id = ScriptedServer.idOf(peer.hear());
       }
     };

@@ -32,7 +32,8 @@ class ExitDelayTest {
                 }
                 System.out.println("thawed");
                 throw new VmException("over", "");
-              })
+              },
+              List::of)
           .take(List.of(), "one", true);
     }
   }

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
 /// Snapshots inside the images of a VM whose client is killed, after each of its orders in turn.
 @Tag("interop")
 class ImageSnapshotsIT {
-  /// Until then a client only asks.
-  private static final int FIRST_CHANGE = 6;
+  /// The first command only negotiates capabilities.
+  private static final int FIRST_CHANGE = 2;
 
   @TempDir Path folder;
 

@@ -185,7 +185,7 @@ class MemoryIT {
       next = layers.over(vm);
     }
     Path memory = folder.resolve("memory of a killed client");
-    int orders = seed.random().nextInt(1, 50);
+    int orders = seed.random().nextInt(1, 40);
     try (Scissors scissors = new Scissors(folder, guest, orders);
         RunningVm vm = new QmpLink().connect(scissors.monitor().toString())) {
       vm.switchTo(next, new SwitchOrder(false, memory));

@@ -117,7 +117,8 @@ class QmpVmIT {
     try (Monitor monitor = Monitor.connect(guest.monitor(1), Patience.USUAL)) {
       assertThat(BlockNodes.of(monitor).devices())
           .hasSize(2)
-          .allSatisfy(device -> assertThat(device.top().detectZeroes()).isEqualTo("on"));
+          .allSatisfy(
+              device -> assertThat(device.top().reported().get("detect-zeroes")).isEqualTo("on"));
     }
   }
 

@@ -27,36 +27,36 @@ class QmpVmTest {
         while (peer.last() != null && !id.equals("none")) {
           peer.say(
               "{\"return\": %s, \"id\": %s}"
-                  .formatted(peer.last().contains("query-") ? "[]" : "{}", id));
+                  .formatted(peer.last().matches(".*(query-|qom-list).*") ? "[]" : "{}", id));
           id = ScriptedServer.idOf(peer.hear());
         }
       };
 
   private static final String NODE =
       """
-      {"node-name": "top", "drv": "qcow2", "file": "/pool/old.qcow2", "detect_zeroes": "off",
-       "cache": {"direct": false, "no-flush": false}, "image": {"virtual-size": 1048576}}\
+      {"node-name": "%s", "drv": "%s", "file": "/pool/old.qcow2", "detect_zeroes": "off",
+       "ro": false, "cache": {"direct": false, "no-flush": false}, "image": {"virtual-size": 512}}\
       """
           .replace('\n', ' ');
 
-  private static final String DEVICE =
-      """
-      {"device": "vda", "qdev": "/machine/vda", "inserted": {"node-name": "top", "ro": false}}\
-      """;
-
   private static final String STATISTICS =
       """
-      {"device": "vda", "qdev": "/machine/vda", "node-name": "top"}\
+      {"device": "vda", "qdev": "/machine/vda", "node-name": "top", "parent": {"node-name": "f"}}\
       """;
 
   private static final Map<String, String> ANSWERS =
       Map.of(
           "query-named-block-nodes",
-          "\"return\": [" + NODE + "]",
-          "query-block",
-          "\"return\": [" + DEVICE + "]",
+          "\"return\": [%s, %s]"
+              .formatted(NODE.formatted("top", "qcow2"), NODE.formatted("f", "file")),
           "query-blockstats",
           "\"return\": [" + STATISTICS + "]",
+          "query-status",
+          "\"return\": {}",
+          "query-migrate",
+          "\"return\": {}",
+          "human-monitor-command",
+          "\"return\": \"Cannot change the option 'varve'\"",
           "blockdev-add",
           "\"error\": {\"class\": \"GenericError\","
               + " \"desc\": \"Could not open '/pool/new.qcow2': Permission denied\"}");
@@ -67,7 +67,7 @@ class QmpVmTest {
         String id = peer.greet();
         while (!id.equals("none")) {
           String order = peer.last().replaceFirst(".*\"execute\":\"([^\"]+)\".*", "$1");
-          String answer = ANSWERS.getOrDefault(order, "\"return\": {}");
+          String answer = ANSWERS.getOrDefault(order, "\"return\": []");
           peer.say("{%s, \"id\": %s}".formatted(answer, id));
           id = ScriptedServer.idOf(peer.hear());
         }
@@ -100,6 +100,7 @@ class QmpVmTest {
       vm.files();
       vm.disks();
       vm.disks();
+      vm.nonFileDisks();
       assertThat(looks(server)).isEqualTo(1);
 
       monitor.ask("blockdev-add");

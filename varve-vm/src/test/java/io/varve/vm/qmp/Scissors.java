@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.regex.Pattern;
 
 /// Stands between a client and a VM, and cuts every connection after so many lines of the client.
 /// To the VM that is a client which was killed: the last order is carried out, and nothing follows.
@@ -22,6 +23,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /// The client loses the last answer. The VM may give it before its side is cut: QEMU 10 can crash
 /// when a client leaves earlier, which took 26000 times here.
 final class Scissors implements Closeable {
+  /// Not counted: a cut after one of these leaves the same state as a cut before it. The queries
+  /// that poll a migration or a job are counted, because the state moves on meanwhile.
+  private static final Pattern QUERY =
+      Pattern.compile("\"(query-(?!migrate\"|jobs)|qom-list|qom-get|human-monitor-command)");
+
   private final List<Closeable> open = new CopyOnWriteArrayList<>();
   private final Path monitor;
   private final String agent;
@@ -82,7 +88,7 @@ final class Scissors implements Closeable {
     try (client) {
       BufferedReader orders = reader(client);
       for (String order = orders.readLine(); order != null && !last; order = orders.readLine()) {
-        last = isLast();
+        last = !QUERY.matcher(order).find() && isLast();
         write(vm, order);
       }
     } finally {

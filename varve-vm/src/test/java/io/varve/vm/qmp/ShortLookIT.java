@@ -11,6 +11,7 @@ import io.varve.vm.qmp.BlockNodes.Device;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -51,21 +52,17 @@ class ShortLookIT {
   }
 
   /// All that a switch needs to know.
-  private static List<List<?>> facts(BlockNodes nodes, Monitor monitor) {
-    return nodes.devices().stream().<List<?>>map(device -> facts(nodes, device, monitor)).toList();
-  }
-
-  private static List<?> facts(BlockNodes nodes, Device device, Monitor monitor) {
-    BlockNode top = device.top();
-    return List.of(
-        device.disk(),
-        device.path(),
-        device.isFlash(),
-        top.name(),
-        top.driver(),
-        device.isFlash() || top.direct(),
-        device.isFlash() || top.noFlush(),
-        device.isFlash() ? "" : top.detectZeroes(),
-        device.isFlash() ? Aio.THREADS : nodes.aio(device, monitor.socket()));
+  private static List<List<?>> facts(BlockNodes nodes, Monitor monitor) throws IOException {
+    List<List<?>> facts = new ArrayList<>();
+    for (Device device : nodes.devices()) {
+      facts.add(
+          List.of(
+              device.disk(),
+              device.path(),
+              device.top().name(),
+              device.top().driver(),
+              device.isFlash() ? "flash" : DiskSettings.of(monitor, device)));
+    }
+    return facts;
   }
 }

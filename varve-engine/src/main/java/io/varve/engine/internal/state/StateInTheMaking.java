@@ -41,15 +41,18 @@ public final class StateInTheMaking {
     // Nothing is added to the notes on some disks, and they reach what is asked.
     boolean known = !whole && record.asked() == Consistency.CRASH;
     StateRecord first = known ? record.sealed(Consistency.CRASH, List.of()) : record;
-    folder.begin(first, vm == null || !whole ? null : definition(vm), layer);
+    folder.begin(first, vm == null || !whole ? null : definition(vm, record), layer);
     return new StateInTheMaking(folder, first);
   }
 
-  private static @Nullable String definition(RunningVm vm) {
+  private static @Nullable String definition(RunningVm vm, StateRecord record) throws VmException {
     try {
       return vm.definition();
-    } catch (VmException _) {
-      // Another user's process. The disks can be had without it.
+    } catch (VmException e) {
+      // Disks can be restored without it, but memory cannot be resumed.
+      if (record.asked() == Consistency.MEMORY) {
+        throw e;
+      }
       return null;
     }
   }
