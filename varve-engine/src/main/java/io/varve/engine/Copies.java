@@ -6,63 +6,118 @@ import io.varve.engine.model.CopyView;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// Copies of disks in other pools, here or on other hosts, which follow from snapshot to snapshot.
+/// Replication of disks to other pools, on this host or on others.
 ///
-/// The two sides talk over a pair of streams that the caller brings: through ssh, say. The side
-/// that receives adds snapshots and disks, and never deletes one. Every method may be called from
-/// any thread and throws [VarveException].
+/// The two sides communicate over a pair of streams that the caller provides, for example through
+/// ssh. A sender can add disks and snapshots, and move or rename its own replicas. It cannot delete
+/// or overwrite a snapshot. Every method may be called from any thread and throws [VarveException].
 public interface Copies {
-  /// Begins to talk to a side that runs [#receive].
+  /// Connects to a peer that runs [#receive].
   ///
-  /// @throws DamagedException if the other side is none
+  /// @throws DamagedException if the peer does not speak the copy protocol
   Connection connect(InputStream in, OutputStream out);
 
-  /// Serves one connection until the other side ends it. What comes becomes snapshots of disks of
-  /// this pool.
+  /// Begins a run. The disks of a VM that are among `disks` are replicated from one atomic
+  /// snapshot, also if they go to different destinations.
   ///
-  /// @param disk the only one that may come, or null for any
+  /// @param disks addresses of all disks that the run will send
+  default Run begin(List<String> disks, Snapshotting policy) {
+    throw new UnsupportedOperationException();
+  }
+
+  /// The addresses of the disks of a pool, a disk or a VM.
+  ///
+  /// @param what as [Schedules#subject] reads it
+  default List<String> disks(String what) {
+    throw new UnsupportedOperationException();
+  }
+
+  /// Serves one connection until the sender closes it.
+  ///
+  /// @param disk the only disk that may be received, or null for any
   /// @throws RefusedException for external storage
   void receive(String pool, @Nullable String disk, InputStream in, OutputStream out);
 
-  /// The copies that disks have elsewhere, by disk.
+  /// The replicas of all disks, by disk. Fails if a pool cannot be read.
   List<CopyView> list();
 
-  /// Has upkeep bring up the copies of a pool, a disk or a VM each time, or ends that.
+  /// As [#list()], but reports each pool that cannot be read by name, and continues.
+  default List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
+    return list();
+  }
+
+  /// Makes upkeep replicate a pool, a disk or a VM on every run, or stops that. A followed disk
+  /// stays followed when it is renamed.
   ///
   /// @param what as [Schedules#subject] reads it
-  /// @param to where to, in words that the caller understands
-  /// @return false if that was so before
+  /// @param to the destination, in a form that the caller understands
+  /// @return false if nothing changed
   boolean follow(String what, String to, boolean on);
 
-  /// What [#follow] was asked for.
+  /// What upkeep replicates.
   List<Followed> followed();
 
-  /// Notes that a copy could not be brought up, for [#list]. One that was neither made nor is to
-  /// follow is not noted.
+  /// Records a failed replication for [#list], unless the disk is neither followed nor was ever
+  /// sent to this destination.
   void failed(DiskAddress disk, String to, String why);
 
-  /// Forgets a copy: the snapshot that it goes on from is held no more. The copy stays.
+  /// Forgets a replica and releases its base, unless another replica needs it. The replica stays.
   void forget(DiskAddress disk, String to);
 
-  /// A pool, disk or VM whose copies follow.
+  /// A pool, disk or VM that upkeep replicates.
   ///
-  /// @param disks addresses of its disks now
-  record Followed(String what, String to, List<String> disks) {}
+  /// @param disks addresses of its current disks
+  /// @param problem why its disks are unknown, or null
+  record Followed(String what, String to, List<String> disks, @Nullable String problem) {
+    public Followed(String what, String to, List<String> disks) {
+      this(what, to, disks, null);
+    }
+  }
 
-  /// A connection to the other side. For one thread.
-  interface Connection extends AutoCloseable {
-    /// Finds the newest snapshot that both sides have, and sends those that came after it, one
-    /// after the other; all of the disk where there is none. What was cut short goes on where it
-    /// stopped.
+  /// When a run takes a snapshot to send.
+  enum Snapshotting {
+    /// Unless the disks are proved unchanged.
+    IF_CHANGED,
+    /// As [#IF_CHANGED], but not while a schedule provides snapshots at least daily.
+    UNLESS_SCHEDULED,
+    NEVER
+  }
+
+  /// Receives the result of each disk.
+  interface Listener {
+    void sent(CopyOutcome outcome);
+
+    void failed(String disk, VarveException why);
+  }
+
+  /// See [Copies#begin]. For one thread.
+  interface Run {
+    /// Replicates disks to one destination. A disk that fails stops only the other disks of its VM.
     ///
-    /// @param as name of the copy
-    /// @param to where it lies, for [Copies#list]
-    /// @param snapshot take one first where the disk has changed since its last
+    /// @param as name of the replica of a single disk; null for the disk's own name
+    /// @param to the destination, for [Copies#list]
+    void send(
+        Connection connection,
+        List<String> disks,
+        @Nullable String as,
+        String to,
+        Listener listener);
+  }
+
+  /// A connection to a receiver. For one thread.
+  interface Connection extends AutoCloseable {
+    /// Sends the snapshots of the disk's current branch that the replica lacks, and moves the
+    /// replica to the last of them. An interrupted transfer resumes where it stopped.
+    ///
+    /// @param as name of the replica
+    /// @param to the destination, for [Copies#list]
+    /// @param snapshot take one first, unless the disk is proved unchanged
     CopyOutcome send(DiskAddress disk, String as, String to, boolean snapshot);
 
-    /// Tells the other side that this was all.
+    /// Ends the conversation.
     @Override
     void close();
   }

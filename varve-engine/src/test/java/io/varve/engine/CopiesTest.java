@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PipedInputStream;
 import java.io.PipedOutputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -198,11 +199,20 @@ class CopiesTest {
   }
 
   @Test
-  void aCloneThatWasMadeThereAndNotFilledIsGoneOnWith() throws Exception {
+  void aCloneThatWasCreatedThereAndNotFilledIsContinued() throws Exception {
     cloneOfNoise();
     send();
-    there.varve.clones().fast(at("a@golden"), "clone");
-    assertThat(sendClone(Long.MAX_VALUE).sentBytes()).isLessThan(200_000);
+    ReplicaLink link = new ReplicaLink(here, there);
+    Varve failing =
+        there.again((verb, _) -> {
+          if (verb.equals("snapshot-receive")) {
+            throw new UncheckedIOException(new IOException("No space left on device"));
+          }
+        });
+    assertThatThrownBy(() -> link.receivedBy(failing).send("clone"))
+        .isInstanceOf(RefusedException.class);
+    assertThat(there.varve.snapshots().list(at("clone"))).isEmpty();
+    assertThat(link.send("clone").sentBytes()).isLessThan(200_000);
     assertThat(there.readAll("clone")).isEqualTo(here.readAll("clone"));
   }
 
@@ -322,7 +332,7 @@ class CopiesTest {
       } catch (VarveException e) {
         refusal = e.reason();
       }
-      assertThat(refusal + out).as(words).containsAnyOf("no Varve", "has gone", "refused");
+      assertThat(refusal + out).as(words).containsAnyOf("copy protocol", "disconnected", "refused");
     }
     assertThat(there.varve.disks().list(null)).isEmpty();
   }
@@ -337,7 +347,7 @@ class CopiesTest {
     assertThatThrownBy(() -> connection.send(at("p/a"), "a", "there:p", false))
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.reason() + e.cure()).isEqualTo("the other side: no?[2Jwait?"));
+            e -> assertThat(e.reason() + e.cure()).isEqualTo("on the receiver: no?[2Jwait?"));
   }
 
   @Test
@@ -352,7 +362,7 @@ class CopiesTest {
       assertThatThrownBy(() -> connection.send(at("p/a"), "a", "there:p", false))
           .as(answer)
           .isInstanceOf(DamagedException.class)
-          .hasMessageContaining("no Varve");
+          .hasMessageContaining("copy protocol");
     }
   }
 
@@ -363,7 +373,7 @@ class CopiesTest {
     there.varve.copies().receive(TestBed.POOL, "a", new ByteArrayInputStream(in), out);
     assertThat(out.toString(StandardCharsets.UTF_8).lines())
         .satisfiesExactly(
-            line -> assertThat(line).isEqualTo("varve-copy 1 clones"),
+            line -> assertThat(line).isEqualTo("varve-copy 1 clones follows"),
             line -> assertThat(line).startsWith("refused NOT_ALLOWED_HERE"),
             line -> assertThat(line).isEqualTo("end new"));
   }
@@ -371,8 +381,15 @@ class CopiesTest {
   /// A sender of another make: sends a snapshot as one of a schedule, taken at a time of its
   /// choice.
   private void push(@Nullable String base, String name, Instant taken) throws IOException {
+    assertThat(push("a", base, base, name, taken)).contains("done");
+  }
+
+  /// @param claimed the base that the request names, while the stream starts from `base`
+  private String push(
+      String as, @Nullable String claimed, @Nullable String base, String name, Instant taken)
+      throws IOException {
     UUID id = here.varve.snapshots().show(at("a@" + name)).id();
-    Object from = base == null ? "-" : here.varve.snapshots().show(at("a@" + base)).id();
+    Object from = claimed == null ? "-" : here.varve.snapshots().show(at("a@" + claimed)).id();
     ByteArrayOutputStream stream = new ByteArrayOutputStream();
     here.varve
         .diffs()
@@ -380,13 +397,37 @@ class CopiesTest {
     ByteArrayOutputStream words = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(words);
     out.writeBytes("part %s %s%n".formatted(id, from));
-    out.writeBytes("take a %s %s 0 scheduled %s %s%n".formatted(id, from, taken, name));
+    out.writeBytes("take %s %s %s 0 scheduled %s %s%n".formatted(as, id, from, taken, name));
     out.writeInt(stream.size());
     stream.writeTo(out);
     out.writeInt(0);
     ByteArrayOutputStream answer = new ByteArrayOutputStream();
     there.varve.copies().receive("p", null, new ByteArrayInputStream(words.toByteArray()), answer);
-    assertThat(answer.toString(StandardCharsets.UTF_8)).contains("done");
+    return answer.toString(StandardCharsets.UTF_8);
+  }
+
+  @Test
+  void aStreamIsCheckedWhateverTheSenderAskedBefore() throws Exception {
+    snapshot("one");
+    push(null, "one", TestBed.START);
+    there.varve.clones().fast(at("a@one"), "own");
+    here.write("a", 0, 1, 512);
+    snapshot("two");
+    assertThat(push("own", "one", "one", "two", TestBed.START)).contains("not+a+replica");
+    assertThat(push("a", "one", null, "two", TestBed.START)).contains("DAMAGED_STREAM");
+    assertThat(push("a", null, null, "two", TestBed.START)).contains("DISK_EXISTS");
+    assertThat(there.read("own", 0)).isZero();
+    assertThat(names(there)).containsExactly("one");
+  }
+
+  @Test
+  void aSenderCannotDateASnapshotIntoTheFuture() throws Exception {
+    snapshot("one");
+    push(null, "one", Instant.parse("2099-01-01T00:00:00Z"));
+    assertThat(there.folder.resolve("varve-upkeep"))
+        .content()
+        .contains("at=2027-01-15T")
+        .doesNotContain("2099");
   }
 
   private void upkeepThere(String keep) {

@@ -5,16 +5,17 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.VmDiskView;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -75,45 +76,56 @@ final class CopyGroup {
     private final List<String> lines = new ArrayList<>();
     private final List<Shapes.Shape> shapes = new ArrayList<>();
     private final List<UUID> jobs = new ArrayList<>();
-    private final List<VarveException> failures = new ArrayList<>();
+    private final Map<String, VarveException> failures = new LinkedHashMap<>();
 
     @Override
     void run(Session session) throws Exception {
       CopyPlace place = CopyPlace.parse(to);
-      List<String> disks = disks(session, what);
+      List<String> disks = session.varve().copies().disks(what);
+      if (disks.isEmpty()) {
+        throw new UsageException(
+            "pool " + what + " has no disks", "name another pool, or create a disk first");
+      }
       if (disks.size() > 1 && place.disk() != null) {
         throw new UsageException(
-            "%s disks cannot all be called '%s'".formatted(disks.size(), place.disk()),
-            "name the pool alone");
+            "%s disks cannot all be named '%s'".formatted(disks.size(), place.disk()),
+            "give only the pool as the destination");
       }
-      boolean batch = !session.terminal().tty().err();
-      new CopyRun(session.varve(), session.terminal(), batch)
-          .run(
+      Copies.Snapshotting policy =
+          none ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
+      new CopyRun(session, disks, policy, !session.terminal().tty().err())
+          .send(
               disks,
               place,
-              _ -> !none,
-              new CopyRun.Listener() {
+              new Copies.Listener() {
                 @Override
-                public void sent(String disk, CopyOutcome outcome) {
-                  lines.add(disk + ": " + words(session, outcome, place));
+                public void sent(CopyOutcome outcome) {
+                  lines.add(outcome.disk() + ": " + describe(session, outcome, place));
+                  outcome.warnings().forEach(warning -> lines.add("  note: " + warning));
                   shapes.add(shape(outcome, place));
                   jobs.addAll(outcome.jobs());
                 }
 
                 @Override
                 public void failed(String disk, VarveException why) {
-                  failures.add(why);
+                  failures.put(disk, why);
                   lines.add("! %s: %s".formatted(disk, why.reason()));
+                  if (!why.cure().isEmpty()) {
+                    lines.add("  cure: " + CureText.of(why.cure()));
+                  }
                 }
               });
       if (follow) {
         session.varve().copies().follow(what, place.toString(), true);
-        lines.add("'varve upkeep' brings this up from now on");
+        lines.add("'varve upkeep' updates the replicas from now on");
       }
-      if (shapes.isEmpty() && !failures.isEmpty()) {
-        throw failures.getFirst();
+      if (shapes.isEmpty()
+          && failures.values().stream().map(VarveException::reason).distinct().count() == 1) {
+        throw failures.values().iterator().next();
       }
-      session.answer(Shapes.list("copies", shapes), lines);
+      List<Shapes.Shape> failed = new ArrayList<>();
+      failures.forEach((disk, why) -> failed.add(failure("disk", disk, why)));
+      session.answer(Shapes.list("copies", shapes).with("failed", failed), lines);
       LeftJobs.run(session, jobs, false);
       if (!failures.isEmpty()) {
         session.exitWith(ExitCode.ERROR);
@@ -121,31 +133,22 @@ final class CopyGroup {
     }
   }
 
-  static List<String> disks(Session session, String what) {
-    ScheduleSubject subject = session.varve().schedules().subject(what);
-    List<String> disks =
-        switch (subject.kind()) {
-          case DISK -> List.of(subject.name());
-          case POOL ->
-              session.varve().disks().list(subject.name()).stream()
-                  .map(disk -> disk.address())
-                  .toList();
-          case VM ->
-              session.varve().vms().show(subject.name()).disks().stream()
-                  .map(VmDiskView::disk)
-                  .filter(Objects::nonNull)
-                  .toList();
-        };
-    if (disks.isEmpty()) {
-      throw new UsageException(subject + " has no disk", "name another, or make one first");
-    }
-    return disks;
+  private static Shapes.Shape failure(String key, String subject, VarveException why) {
+    return Shapes.shape()
+        .with(key, subject)
+        .with("code", why.code().name())
+        .with("reason", why.reason())
+        .with("cure", why.cure());
   }
 
-  static String words(Session session, CopyOutcome outcome, CopyPlace place) {
+  static String describe(Session session, CopyOutcome outcome, CopyPlace place) {
+    if (outcome.snapshot() == null) {
+      return "nothing was sent to " + place;
+    }
     if (outcome.sent().isEmpty()) {
-      return "nothing has changed since @%s, which %s has"
-          .formatted(outcome.base() == null ? "-" : outcome.base(), place);
+      return outcome.upToDate()
+          ? "nothing has changed since @%s, which %s has".formatted(outcome.snapshot(), place)
+          : "%s already has @%s; later changes were not sent".formatted(place, outcome.snapshot());
     }
     return "sent %s to %s, up to @%s: %s%s"
         .formatted(
@@ -155,7 +158,7 @@ final class CopyGroup {
             session.size(outcome.sentBytes()),
             outcome.resumedBytes() == 0
                 ? ""
-                : ", beside %s that were there".formatted(session.size(outcome.resumedBytes())));
+                : ", resumed after %s".formatted(session.size(outcome.resumedBytes())));
   }
 
   private static Shapes.Shape shape(CopyOutcome outcome, CopyPlace place) {
@@ -166,7 +169,10 @@ final class CopyGroup {
         .with("sent", outcome.sent())
         .with("sentBytes", outcome.sentBytes())
         .with("resumedBytes", outcome.resumedBytes())
-        .with("jobs", Shapes.ids(outcome.jobs()));
+        .with("jobs", Shapes.ids(outcome.jobs()))
+        .with("snapshot", outcome.snapshot())
+        .with("upToDate", outcome.upToDate())
+        .with("warnings", outcome.warnings());
   }
 
   /// Receives disks.
@@ -219,7 +225,8 @@ final class CopyGroup {
   static final class ListAll extends Action {
     @Override
     void run(Session session) {
-      List<CopyView> copies = session.varve().copies().list();
+      Map<String, VarveException> unreadable = new LinkedHashMap<>();
+      List<CopyView> copies = session.varve().copies().list(unreadable::put);
       Table table =
           new Table(
               Column.left("DISK"),
@@ -241,8 +248,14 @@ final class CopyGroup {
           problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
         }
       }
+      List<Shapes.Shape> skipped = new ArrayList<>();
+      unreadable.forEach((pool, why) -> {
+        skipped.add(failure("pool", pool, why));
+        session.note("! replicas of pool %s are not listed: %s".formatted(pool, why.reason()));
+      });
       session.answer(
-          Shapes.list("copies", copies.stream().map(CopyGroup::shape).toList()),
+          Shapes.list("copies", copies.stream().map(CopyGroup::shape).toList())
+              .with("unreadablePools", skipped),
           table,
           "no copies yet: varve disk send DISK HOST:POOL");
       if (!session.script()) {
@@ -283,9 +296,19 @@ final class CopyGroup {
     @Override
     void run(Session session) {
       String place = CopyPlace.parse(to).toString();
-      session.varve().copies().follow(what, place, false);
-      for (String disk : disks(session, what)) {
-        session.varve().copies().forget(DiskAddress.parseDisk(disk), place);
+      Copies copies = session.varve().copies();
+      boolean followed = copies.follow(what, place, false);
+      List<String> disks = List.of();
+      try {
+        disks = copies.disks(what);
+      } catch (NotFoundException e) {
+        // What was followed and then deleted has no snapshots to release.
+        if (!followed) {
+          throw e;
+        }
+      }
+      for (String disk : disks) {
+        copies.forget(DiskAddress.parseDisk(disk), place);
       }
       session.answer(
           Shapes.shape().with("forgotten", what).with("to", place),

@@ -5,15 +5,18 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What was sent of a disk.
+/// The result of replicating one disk.
 ///
 /// @param disk its address here
-/// @param copy address of the copy, as the other side names it; null where nothing was sent
+/// @param copy address on the receiver of the last snapshot that was sent; null if none was
 /// @param base name of the snapshot that both sides had before; null for none
-/// @param sent names of the snapshots that the other side got, the oldest first
-/// @param sentBytes that went over the connection
-/// @param resumedBytes that had arrived before, over a connection that broke
-/// @param jobs that merge what is not needed any more
+/// @param sent names of the snapshots that were sent, oldest first
+/// @param sentBytes that were transferred
+/// @param resumedBytes that had arrived over an earlier connection
+/// @param jobs that merge snapshots which no replica needs any more
+/// @param snapshot name of the snapshot that the replica was updated to; null if the disk has none
+/// @param upToDate that snapshot was taken by this run, or the disk is proved unchanged since
+/// @param warnings what was left out or done differently, one sentence each
 public record CopyOutcome(
     String disk,
     @Nullable String copy,
@@ -21,4 +24,28 @@ public record CopyOutcome(
     List<String> sent,
     long sentBytes,
     long resumedBytes,
-    List<UUID> jobs) {}
+    List<UUID> jobs,
+    @Nullable String snapshot,
+    boolean upToDate,
+    List<String> warnings) {
+  public CopyOutcome(
+      String disk,
+      @Nullable String copy,
+      @Nullable String base,
+      List<String> sent,
+      long sentBytes,
+      long resumedBytes,
+      List<UUID> jobs) {
+    this(
+        disk,
+        copy,
+        base,
+        sent,
+        sentBytes,
+        resumedBytes,
+        jobs,
+        sent.isEmpty() ? base : sent.getLast(),
+        false,
+        List.of());
+  }
+}

@@ -4,16 +4,16 @@ package io.varve.engine.model;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// A copy of a disk elsewhere, as this side knows it.
+/// A replica of a disk, as the sender has recorded it.
 ///
-/// @param disk address of the disk
-/// @param to where the copy lies, as people wrote it
-/// @param base name of the newest snapshot that both sides have; it is held here until there is a
-///   newer one. Null for none
-/// @param last when the copy was last brought up to the disk, null for never
-/// @param behind how many snapshots of the disk are newer than that
+/// @param disk address of the source
+/// @param to the destination, as the user wrote it
+/// @param base name of the snapshot that was sent last, which is held here. Null for none
+/// @param last when the replica was last updated, null for never
+/// @param behind how many snapshots of the disk's current branch the replica lacks; at least 1
+///   unless the replica is on the disk's current snapshot
 /// @param problem why the last attempt failed, or null
-/// @param following upkeep brings it up each time
+/// @param following upkeep updates it on every run
 public record CopyView(
     String disk,
     String to,

@@ -87,7 +87,7 @@ class CopySshIT {
     here().ok("disk", "write", "shop", "0", "--pattern", "9", "--length", "64K");
     Cli.Result upkeep = here().run("upkeep");
     assertThat(upkeep.code()).isEqualTo(1);
-    assertThat(upkeep.out()).contains("! main/shop: not copied to ssh://127.0.0.1");
+    assertThat(upkeep.out()).contains("! main/shop: not replicated to ssh://127.0.0.1");
     assertThat(here().ok("copy", "list").out()).contains("BOTH HAVE", "Connection refused");
   }
 
@@ -103,10 +103,10 @@ class CopySshIT {
       here.ok(noise(12 * MIB), "disk", "write", "shop", "0");
       Cli.Result cut = here.run("disk", "send", "shop", ssh.place("backup"));
       assertThat(cut.code()).isEqualTo(1);
-      assertThat(cut.err()).contains("broke", "goes on where it stopped");
+      assertThat(cut.err()).contains("broke", "resumes where it stopped");
       receiver("");
       assertThat(here.ok("disk", "send", "shop", ssh.place("backup")).out())
-          .contains("MiB that were there");
+          .contains("resumed after");
       assertSame(here);
     }
   }

@@ -22,10 +22,10 @@ import java.util.HexFormat;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Streams that are on their way into a pool, a file for each: what has come stays when the
-/// connection breaks, and the next one goes on behind it.
+/// Incoming streams of a pool, one file each. A partial stream stays, so that the next connection
+/// can resume it.
 final class Inbox {
-  /// After that time nobody goes on with one.
+  /// Partial streams of this age are deleted.
   private static final Duration LONGEST = Duration.ofDays(30);
 
   private static final long LOOK_EACH = 64L << 20;
@@ -50,7 +50,7 @@ final class Inbox {
     return Files.exists(file) ? Files.size(file) : 0;
   }
 
-  /// What has come, as a digest by which the sender knows that it sends the same again.
+  /// The digest of a partial stream, by which the sender checks that it can resume.
   String digest(UUID snapshot, @Nullable UUID base) throws IOException {
     MessageDigest digest = sha256();
     byte[] bytes = new byte[Wire.PIECE];
@@ -66,11 +66,11 @@ final class Inbox {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("each Java has SHA-256", e);
+      throw new IllegalStateException("every JDK has SHA-256", e);
     }
   }
 
-  /// Takes what comes behind the first bytes of a stream. Leaves room for VMs.
+  /// Appends to a stream from an offset. Leaves the pool's reserve free.
   OutputStream open(UUID snapshot, @Nullable UUID base, long from) throws IOException {
     Files.createDirectories(folder);
     Ownership.share(root, folder);
@@ -83,7 +83,7 @@ final class Inbox {
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         if (written % LOOK_EACH < length) {
-          Room.in(context, root).require("the copy", length);
+          Room.in(context, root).require("the replica", length);
         }
         out.write(bytes, offset, length);
         written += length;
@@ -104,7 +104,7 @@ final class Inbox {
     Files.deleteIfExists(file(snapshot, base));
   }
 
-  /// Deletes what nobody goes on with.
+  /// Deletes abandoned streams.
   void sweep() throws IOException {
     if (!Files.isDirectory(folder)) {
       return;

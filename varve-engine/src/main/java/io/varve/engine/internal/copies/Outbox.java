@@ -7,15 +7,15 @@ import java.security.MessageDigest;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
-/// Sends a stream whose beginning the other side has from an earlier connection: that is made again
-/// and compared, and only what follows goes out.
+/// Resumes a stream. The part that the receiver has from an earlier connection is generated again
+/// and compared by digest, and only the rest is sent.
 final class Outbox extends OutputStream {
-  /// What the other side has is the beginning of another stream: a merge has changed the ranges.
+  /// The receiver's part belongs to another stream, because a merge has changed the ranges.
   static final class OtherStream extends IOException {
     private static final long serialVersionUID = 1L;
   }
 
-  /// Called once the beginning is known to be the same.
+  /// Called once the receiver's part is known to match.
   interface Begin {
     OutputStream open() throws IOException;
   }
@@ -27,12 +27,17 @@ final class Outbox extends OutputStream {
   private long at;
   private @Nullable OutputStream out;
 
-  /// @param known bytes that the other side has
+  /// @param known bytes that the receiver has
   /// @param digest of these
   Outbox(long known, String digest, Begin begin) {
     this.known = known;
     this.digest = digest;
     this.begin = begin;
+  }
+
+  /// True once the receiver expects the rest of the stream.
+  boolean isStarted() {
+    return out != null;
   }
 
   long sent() {
@@ -66,7 +71,7 @@ final class Outbox extends OutputStream {
     return opened;
   }
 
-  /// The stream is whole.
+  /// Ends the stream.
   @Override
   public void close() throws IOException {
     if (at < known) {

@@ -3,47 +3,46 @@ package io.varve.engine.internal.copies;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
+import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.diff.ApplyStream;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.ApplySpec;
-import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
-import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.diff.DiffHeader;
+import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.DiffStreamException;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The side that takes copies. It adds snapshots and disks to one pool, and knows no word by which
-/// anything would be deleted or changed.
+/// The receiver's end of the copy protocol. It adds disks and snapshots to one pool and moves
+/// replicas between their snapshots. No request deletes or overwrites a snapshot, or changes a disk
+/// that is not the sender's [Replica].
 final class Receiver {
-  /// Attempts to find a free one.
-  private static final int NAMES = 20;
-
+  private final Parts parts;
   private final Context context;
   private final Varve varve;
   private final PoolSite site;
@@ -51,14 +50,15 @@ final class Receiver {
   private final Inbox inbox;
   private final Wire wire;
 
-  /// The snapshot that this connection may add to.
+  /// The snapshot whose stream this connection may append to.
   private @Nullable UUID locked;
 
   private PoolLocks.Held lock = PoolLocks.nothing();
 
-  /// @param only the one disk that may come, null for any
-  Receiver(Context context, Varve varve, PoolSite site, @Nullable String only, Wire wire) {
-    this.context = context;
+  /// @param only the one disk that may be received, null for any
+  private Receiver(Parts parts, Varve varve, PoolSite site, @Nullable String only, Wire wire) {
+    this.parts = parts;
+    this.context = parts.context();
     this.varve = varve;
     this.site = site;
     this.only = only;
@@ -66,15 +66,15 @@ final class Receiver {
     this.wire = wire;
   }
 
-  /// Serves the other side until it has gone.
-  void run() throws IOException {
+  /// Serves requests until the sender closes the connection.
+  private void run() throws IOException {
     try {
       serve();
     } catch (EOFException e) {
       throw new StoreException(
           ProblemCode.IO_ERROR,
-          "the sender has gone in the middle of a snapshot",
-          "What came is kept for its next attempt.",
+          "the sender disconnected in the middle of a snapshot",
+          "The partial transfer is kept, and the next attempt resumes it.",
           e);
     } finally {
       lock.close();
@@ -83,7 +83,7 @@ final class Receiver {
 
   private void serve() throws IOException {
     inbox.sweep();
-    wire.line(Wire.HELLO, Wire.VERSION, Wire.CLONES);
+    wire.line(Wire.HELLO, Wire.VERSION, Wire.CLONES, Wire.FOLLOWS);
     wire.flush();
     while (true) {
       List<String> line;
@@ -93,13 +93,15 @@ final class Receiver {
         return;
       }
       switch (line.getFirst()) {
-        case "have" -> answer(() -> have(word(line, 1)));
+        case "have" -> answer(() -> have(disk(word(line, 1)), source(line, 2)));
         case "part" -> answer(() -> part(id(line, 1), idOrNull(line, 2)));
         case "take" -> take(line);
+        case "head" -> answer(() -> head(disk(word(line, 1)), id(line, 2), source(line, 3)));
+        case "rename" -> answer(() -> rename(line));
         case "bye" -> {
           return;
         }
-        default -> throw Wire.strange(String.join(" ", line));
+        default -> throw Wire.unexpected(String.join(" ", line));
       }
       wire.flush();
     }
@@ -112,54 +114,44 @@ final class Receiver {
   private void answer(Answer answer) throws IOException {
     try {
       answer.give();
-    } catch (VarveException e) {
-      wire.line("refused", e.code(), e.reason(), e.cure());
+    } catch (IOException | RuntimeException e) {
+      refuse(Problems.of(e));
     }
+  }
+
+  private void refuse(VarveException why) throws IOException {
+    wire.line("refused", why.code(), why.reason(), why.cure());
   }
 
   private DiskAddress disk(String name) {
     if (only != null && !only.equals(name)) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          "the disk '" + name + "' may not come here, but '" + only + "' alone",
-          "Ask who owns the other side.");
+          "only disk '" + only + "' may be received, not '" + name + "'",
+          "Ask the receiver's administrator to allow it.");
     }
     return new DiskAddress(site.row().name(), name, null);
   }
 
-  /// Tells of which snapshots the disk has copies.
-  private void have(String name) throws IOException {
-    DiskAddress address = disk(name);
-    Resolver.Found found;
-    try {
-      found = new Resolver(context).disk(address);
-    } catch (NotFoundException _) {
+  /// Lists the snapshots that a replica has received.
+  private void have(DiskAddress address, @Nullable SourceId sender) throws IOException {
+    Replica replica = Replica.find(parts, address, sender);
+    if (replica == null) {
       wire.line("end", "new");
       return;
     }
-    List<SnapshotRow> rows = new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())));
-    rows.addAll(context.read(tx -> tx.snapshots(found.disk().id())));
-    for (SnapshotRow row : rows) {
-      UUID origin = row.kind() == SnapshotKind.STORAGE ? origin(row) : null;
-      wire.line("copy", origin == null ? row.id() : origin, row.name());
+    for (Map.Entry<UUID, SnapshotRow> each : replica.received().entrySet()) {
+      wire.line("copy", each.getKey(), each.getValue().name());
     }
-    wire.line("end", "old");
-  }
-
-  private @Nullable UUID origin(SnapshotRow row) {
-    LayerRow layer = context.read(tx -> tx.layer(row.layer())).orElse(null);
-    if (layer == null) {
-      return null;
-    }
-    try {
-      return LayerFiles.identity(site.file(layer)).map(VarveIdentity::origin).orElse(null);
-    } catch (IOException _) {
-      // A file that cannot be read proves nothing.
-      return null;
+    SourceId source = replica.source();
+    if (sender == null || source == null) {
+      wire.line("end", "old");
+    } else {
+      wire.line("end", "old", source.disk());
     }
   }
 
-  /// Tells how much of a stream is here. No other connection adds to it from then on.
+  /// Reports how much of a stream has arrived, and locks it for this connection.
   private void part(UUID snapshot, @Nullable UUID base) throws IOException {
     lock.close();
     PoolLocks.Held taken = context.locks().tryJob(site, snapshot);
@@ -167,102 +159,165 @@ final class Receiver {
     if (taken == null) {
       throw new BusyException(
           ProblemCode.BUSY,
-          "another connection sends the same snapshot",
-          "Wait until that has ended; where it hangs, it ends after some minutes.");
+          "another connection is sending the same snapshot",
+          "Retry when it has finished. A connection that hangs times out after some minutes.");
     }
     lock = taken;
     long length = inbox.length(snapshot, base);
     wire.line("part", length, length == 0 ? Wire.NONE : inbox.digest(snapshot, base));
   }
 
-  private void take(List<String> line) throws IOException {
-    DiskAddress target = disk(word(line, 1));
-    UUID snapshot = id(line, 2);
-    UUID base = idOrNull(line, 3);
-    long from = number(line, 4);
-    boolean scheduled = word(line, 5).equals("scheduled");
-    String taken = word(line, 6);
-    String name = word(line, 7);
-    String cloned = line.size() > 8 ? word(line, 8) : "";
-    if (!snapshot.equals(locked) || from > inbox.length(snapshot, base)) {
-      throw Wire.strange(String.join(" ", line));
+  private void head(DiskAddress address, UUID snapshot, @Nullable SourceId sender)
+      throws IOException {
+    Replica replica = Replica.require(parts, address, sender);
+    SnapshotRow target = replica.snapshot(snapshot);
+    boolean moved = replica.moveTo(target, sender);
+    wire.line("head", moved ? "moved" : "stays", replica.addressOf(target));
+  }
+
+  private void rename(List<String> line) throws IOException {
+    DiskAddress from = disk(word(line, 1));
+    DiskAddress to = disk(word(line, 2));
+    SourceId sender = source(line, 3);
+    if (sender == null) {
+      throw Wire.unexpected(String.join(" ", line));
     }
-    try (OutputStream part = inbox.open(snapshot, base, from)) {
+    Replica.require(parts, from, sender).requireUnchanged();
+    wire.line("done", varve.disks().rename(from, to.disk()).address());
+  }
+
+  /// A `take` request.
+  ///
+  /// @param cloned the snapshot here that a new replica is cloned from, or empty
+  /// @param sender null for an older sender
+  private record Take(
+      DiskAddress target,
+      UUID snapshot,
+      @Nullable UUID base,
+      boolean scheduled,
+      String time,
+      String name,
+      String cloned,
+      @Nullable SourceId sender) {}
+
+  private void take(List<String> line) throws IOException {
+    Take take =
+        new Take(
+            disk(word(line, 1)),
+            id(line, 2),
+            idOrNull(line, 3),
+            word(line, 5).equals("scheduled"),
+            word(line, 6),
+            word(line, 7),
+            line.size() > 8 ? word(line, 8) : "",
+            source(line, 9));
+    long from = number(line, 4);
+    if (!take.snapshot.equals(locked)
+        || from < 0
+        || from > inbox.length(take.snapshot, take.base)) {
+      throw Wire.unexpected(String.join(" ", line));
+    }
+    try (OutputStream part = inbox.open(take.snapshot, take.base, from)) {
       wire.copyPieces(part);
     } catch (EOFException e) {
       throw e;
     } catch (IOException | VarveException e) {
-      // The other side still sends. It finds this once it notices that nobody listens.
+      // The sender is still writing. It reads this when its write fails.
       VarveException why = Problems.of(e);
-      wire.line("refused", why.code(), why.reason(), why.cure());
+      refuse(why);
       wire.flush();
       throw why;
     }
     answer(() -> {
-      if (!cloned.isEmpty() && base != null) {
-        makeClone(target, cloned, base);
+      try {
+        ApplyOutcome outcome = store(take);
+        inbox.delete(take.snapshot, take.base);
+        wire.line("done", outcome.snapshot());
+      } catch (VarveException e) {
+        if (e.code() == ProblemCode.DAMAGED_STREAM || e instanceof RefusedException) {
+          // A retry would not succeed with this stream.
+          inbox.delete(take.snapshot, take.base);
+        }
+        throw e;
       }
-      ApplyOutcome outcome = apply(target, snapshot, base, name);
-      inbox.delete(snapshot, base);
-      // One that was there before may be a person's.
-      if (scheduled && !outcome.already()) {
-        note(outcome, taken);
-      }
-      wire.line("done", outcome.snapshot());
     });
   }
 
-  /// Makes the copy of a clone as a clone, once all that differs is here. A run that is cut short
-  /// after this goes on from there, since the clone stands on what both sides have.
-  ///
-  /// @param cloned the disk and the snapshot here
-  /// @param base its id at the sender
-  private void makeClone(DiskAddress target, String cloned, UUID base) {
-    DiskAddress from = DiskAddress.parseSnapshot(cloned);
-    DiskAddress original = disk(from.disk()).at(String.valueOf(from.snapshot()));
-    UUID disk = new Resolver(context).disk(original.diskOnly()).disk().id();
-    SnapshotRow row =
-        context
-            .read(tx -> tx.snapshot(disk, String.valueOf(from.snapshot())))
-            .orElseThrow(() -> Resolver.noSnapshot(original));
-    if (!base.equals(row.id()) && !base.equals(origin(row))) {
-      throw Wire.strange(cloned);
+  /// Turns a complete stream into a snapshot.
+  private ApplyOutcome store(Take take) throws IOException {
+    requireMatchingHeader(take);
+    Replica replica = Replica.find(parts, take.target, take.sender);
+    if (replica == null && take.base != null) {
+      if (!take.cloned.isEmpty()) {
+        makeClone(take, take.base);
+      }
+      replica = Replica.require(parts, take.target, take.sender);
     }
-    try {
-      new Resolver(context).disk(target);
-    } catch (NotFoundException _) {
-      varve.clones().fast(original, target.disk());
-    }
-  }
-
-  /// The copy stands on its newest snapshot, unless a user has gone on from an older one.
-  private ApplyOutcome apply(DiskAddress target, UUID snapshot, @Nullable UUID base, String name)
-      throws IOException {
-    ApplySpec spec = ApplySpec.USUAL;
-    int number = 2;
-    while (true) {
-      try (InputStream in = new BufferedInputStream(inbox.read(snapshot, base), Wire.PIECE)) {
-        return varve.diffs().apply(target, in, spec);
-      } catch (VarveException e) {
-        if (e.code() == ProblemCode.NOT_THE_BASE && !spec.stay()) {
-          spec = spec.withStay(true);
-        } else if (e.code() == ProblemCode.SNAPSHOT_EXISTS && number < NAMES) {
-          spec = spec.withSnapshot(name + "-" + number++);
-        } else {
-          if (e.code() == ProblemCode.DAMAGED_STREAM) {
-            // The next attempt begins anew.
-            inbox.delete(snapshot, base);
-          }
-          throw e;
-        }
+    SnapshotRow branchPoint = null;
+    if (replica != null && !replica.received().containsKey(take.snapshot)) {
+      if (take.base == null) {
+        branchPoint = replica.branchPoint(take.sender);
+      } else {
+        replica.snapshot(take.base);
       }
     }
+    // QEMU allows snapshot names that Varve does not.
+    String name = Names.isValid(take.name) ? take.name : "snapshot";
+    ApplySpec spec =
+        ApplySpec.USUAL
+            .withStay(true)
+            .withSnapshot(replica == null ? name : replica.freeName(name));
+    ApplyOutcome outcome;
+    try (InputStream in = read(take)) {
+      outcome = new ApplyStream(parts, take.target, spec, branchPoint).run(in);
+    }
+    // A snapshot that was here before may belong to a user.
+    if (!outcome.already()) {
+      Resolver.Found disk = parts.resolver().disk(take.target);
+      Replica.record(context, disk, take.sender, null);
+      if (take.scheduled) {
+        markScheduled(disk, outcome, take.time);
+      }
+      if (take.sender == null) {
+        // An older sender has no `head` request.
+        Replica now = Replica.require(parts, take.target, null);
+        now.moveTo(now.snapshot(take.snapshot), null);
+      }
+    }
+    return outcome;
   }
 
-  /// What a schedule took there, a schedule may delete here.
-  private void note(ApplyOutcome outcome, String taken) throws IOException {
+  private InputStream read(Take take) throws IOException {
+    return new BufferedInputStream(inbox.read(take.snapshot, take.base), Wire.PIECE);
+  }
+
+  /// Permissions are checked for the ids in the request, so the stream must have the same.
+  private void requireMatchingHeader(Take take) throws IOException {
+    try (InputStream in = read(take)) {
+      DiffHeader header = new DiffReader(in).header();
+      if (!take.snapshot.equals(header.toId())
+          || !Objects.equals(take.base, header.fromId())
+          || header.hasBase() != (take.base != null)) {
+        throw new DiffStreamException("the stream does not match its request");
+      }
+    } catch (DiffStreamException e) {
+      throw ApplyStream.damaged(e);
+    }
+  }
+
+  /// Creates the replica of a fast clone as a clone of its original's replica.
+  private void makeClone(Take take, UUID base) throws IOException {
+    DiskAddress original = disk(DiskAddress.parseSnapshot(take.cloned).disk());
+    Replica replica = Replica.require(parts, original, take.sender);
+    SnapshotRow row = replica.snapshot(base);
+    varve.clones().fast(replica.addressOf(row), take.target.disk());
+    Replica.record(context, parts.resolver().disk(take.target), take.sender, null);
+  }
+
+  /// Lets this pool's retention delete a snapshot that was taken automatically at the source.
+  private void markScheduled(Resolver.Found disk, ApplyOutcome outcome, String taken)
+      throws IOException {
     SnapshotView view = varve.snapshots().show(DiskAddress.parseSnapshot(outcome.snapshot()));
-    Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(view.disk()));
     new NotesFile(context, site)
         .change(notes -> {
           notes.put(
@@ -275,15 +330,18 @@ final class Receiver {
         });
   }
 
-  /// When it was taken, but not before the newest that a schedule has here. Else a sender could
-  /// take the places of all older ones at once, and the schedule would delete those.
-  private Instant time(Notes notes, UUID disk, String told) {
+  /// The sender's time of a snapshot, limited to the range from the replica's newest scheduled
+  /// snapshot to now. Otherwise a sender could fill the retention periods and displace history.
+  private Instant time(Notes notes, UUID disk, String claimed) {
     Instant now = Instant.ofEpochMilli(context.now());
-    Instant time = Objects.requireNonNullElse(Note.of("at", "").with("at", told).time("at"), now);
+    Instant time = Note.of("at", "").with("at", claimed).time("at");
+    if (time == null || time.isAfter(now) || time.isBefore(Instant.EPOCH)) {
+      return now;
+    }
     for (Note note : notes.all("snapshot")) {
       boolean same = note.flag("scheduled") && note.text("disk").equals(disk.toString());
       Instant other = same ? note.time("at") : null;
-      // One from the future was taken while a clock was wrong.
+      // A time in the future was recorded while a clock was wrong.
       if (other != null && other.isAfter(time) && !other.isAfter(now)) {
         time = other;
       }
@@ -291,9 +349,17 @@ final class Receiver {
     return time;
   }
 
+  private static @Nullable SourceId source(List<String> line, int at) {
+    try {
+      return at < line.size() ? SourceId.parse(line.get(at)) : null;
+    } catch (IllegalArgumentException _) {
+      throw Wire.unexpected(String.join(" ", line));
+    }
+  }
+
   private static String word(List<String> line, int at) {
     if (at >= line.size()) {
-      throw Wire.strange(String.join(" ", line));
+      throw Wire.unexpected(String.join(" ", line));
     }
     return line.get(at);
   }
@@ -305,7 +371,7 @@ final class Receiver {
   private static UUID id(List<String> line, int at) {
     UUID id = Note.uuid(word(line, at));
     if (id == null) {
-      throw Wire.strange(String.join(" ", line));
+      throw Wire.unexpected(String.join(" ", line));
     }
     return id;
   }
@@ -314,13 +380,13 @@ final class Receiver {
     try {
       return Long.parseUnsignedLong(word(line, at));
     } catch (NumberFormatException _) {
-      throw Wire.strange(String.join(" ", line));
+      throw Wire.unexpected(String.join(" ", line));
     }
   }
 
   /// Receives into a pool.
   static void serve(
-      Context context,
+      Parts parts,
       Varve varve,
       PoolSite site,
       @Nullable String only,
@@ -330,11 +396,11 @@ final class Receiver {
       if (!site.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "pool '" + site.row().name() + "' is external storage, which takes no copies",
-            "Make a pool on virtual storage for them: varve pool create backup FOLDER.");
+            "pool '" + site.row().name() + "' is external storage, which cannot receive replicas",
+            "Create a pool on virtual storage for them: varve pool create backup FOLDER.");
       }
       site.requirePresent();
-      new Receiver(context, varve, site, only, new Wire(in, out)).run();
+      new Receiver(parts, varve, site, only, new Wire(in, out)).run();
       return true;
     });
   }

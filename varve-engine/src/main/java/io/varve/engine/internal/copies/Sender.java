@@ -8,168 +8,228 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.SequencedMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The side that sends.
+/// The sender's end of the copy protocol: one method for each request.
 final class Sender implements Copies.Connection {
-  /// The digest of a stream proves what came. One of the whole disk would cost a read of all of it.
+  /// The stream's own digest proves what arrived. A digest of the result would read the whole disk.
   private static final DiffSpec STREAM = DiffSpec.USUAL.withResultDigest(false);
 
+  private final Parts parts;
   private final Varve varve;
-  private final CopyBook book;
   private final Wire wire;
-  private final boolean clones;
-  private long sentBytes;
-  private long resumedBytes;
+  private final List<String> features;
 
-  /// @param clones the other side can make one of a disk that it has
-  private Sender(Varve varve, CopyBook book, Wire wire, boolean clones) {
+  private Sender(Parts parts, Varve varve, Wire wire, List<String> features) {
+    this.parts = parts;
     this.varve = varve;
-    this.book = book;
     this.wire = wire;
-    this.clones = clones;
+    this.features = features;
   }
 
-  static Sender open(Varve varve, CopyBook book, Wire wire) throws IOException {
+  static Sender open(Parts parts, Varve varve, Wire wire) throws IOException {
     List<String> hello = wire.line(Wire.HELLO, 2);
     if (!hello.get(1).equals(Wire.VERSION)) {
       throw new RefusedException(
           ProblemCode.DAMAGED_STREAM,
-          "the other side speaks version %s of the copies, and this one %s"
-              .formatted(hello.get(1), Wire.VERSION),
-          "Use the same Varve on both sides.");
+          "the receiver uses copy protocol %s, and this Varve uses %s"
+              .formatted(Wire.plain(hello.get(1)), Wire.VERSION),
+          "Install the same Varve version on both hosts.");
     }
-    return new Sender(varve, book, wire, hello.contains(Wire.CLONES));
+    return new Sender(parts, varve, wire, hello);
+  }
+
+  /// True if the receiver denies this sender a name: its key is limited to another disk, or the
+  /// disk of that name is not its replica.
+  static boolean isDenial(RefusedException e) {
+    return e.code() == ProblemCode.NOT_ALLOWED_HERE || e.code() == ProblemCode.DISK_EXISTS;
+  }
+
+  boolean supports(String feature) {
+    return features.contains(feature);
   }
 
   @Override
   public CopyOutcome send(DiskAddress disk, String as, String to, boolean snapshot) {
+    Copies.Snapshotting policy =
+        snapshot ? Copies.Snapshotting.IF_CHANGED : Copies.Snapshotting.NEVER;
+    return new ReplicationRun(parts, varve, List.of(), policy).sendOne(this, disk, as, to);
+  }
+
+  /// Runs requests. If the connection breaks, the error is the receiver's last refusal, if any.
+  <T> T guard(Problems.Body<T> requests) {
     try {
-      return Problems.guard(() -> copy(disk, as, to, snapshot));
+      return Problems.guard(requests);
     } catch (VarveException e) {
-      throw wire.isBroken() ? lastWords(e) : e;
+      if (!wire.isBroken()) {
+        throw e;
+      }
+      try {
+        answer();
+      } catch (IOException noRefusal) {
+        e.addSuppressed(noRefusal);
+      }
+      throw new StoreException(
+          ProblemCode.IO_ERROR,
+          "the connection broke",
+          "Send again; the transfer resumes where it stopped.",
+          e);
     }
   }
 
-  /// Why the other side has gone, where it said so before.
-  private VarveException lastWords(VarveException e) {
-    try {
-      answer();
-    } catch (VarveException refusal) {
-      return refusal;
-    } catch (IOException _) {
-      // It said nothing.
-    }
-    return gone(e);
-  }
-
-  private static StoreException gone(VarveException e) {
-    return new StoreException(
-        ProblemCode.IO_ERROR,
-        "the connection broke",
-        "Send again: it goes on where it stopped.",
-        e);
-  }
-
-  private CopyOutcome copy(DiskAddress disk, String as, String to, boolean snapshot)
-      throws IOException {
-    sentBytes = 0;
-    resumedBytes = 0;
-    Map<UUID, String> there = there(as);
-    if (snapshot) {
-      book.takeFor(disk);
-    }
-    List<SnapshotView> line = book.line(disk);
-    SnapshotView base = newest(line, there);
-    int known = base == null ? -1 : line.indexOf(base);
-    Start start = base == null ? startOfClone(disk, there) : new Start(base, "");
-    SnapshotView last = start.base;
-    String copy = null;
-    List<String> sent = new ArrayList<>();
-    for (SnapshotView next : line.subList(known + 1, line.size())) {
-      copy = send(disk, as, sent.isEmpty() ? start : new Start(last, ""), next);
-      sent.add(next.name());
-      last = next;
-      // What follows goes on from here, also if it is cut short.
-      book.common(disk, to, next);
-    }
-    if (base != null && sent.isEmpty()) {
-      book.common(disk, to, base);
-    }
-    List<UUID> jobs = book.deleteUnneeded(disk);
-    return new CopyOutcome(
-        disk.toString(),
-        copy,
-        base == null ? null : base.name(),
-        sent,
-        sentBytes,
-        resumedBytes,
-        jobs);
-  }
-
-  /// What a stream goes on from.
+  /// What the receiver has under one name.
   ///
-  /// @param base null for nothing: all of the disk is sent
-  /// @param cloned the snapshot there that a clone is to be made of first; empty for none
-  private record Start(@Nullable SnapshotView base, String cloned) {}
+  /// @param snapshots their names on the receiver by their ids here, in the order of their arrival
+  /// @param source the disk that the receiver recorded as the replica's source, if any
+  record Listing(boolean exists, SequencedMap<UUID, String> snapshots, @Nullable UUID source) {
+    static final Listing NONE = new Listing(false, new LinkedHashMap<>(), null);
 
-  private static @Nullable SnapshotView newest(List<SnapshotView> line, Map<UUID, String> there) {
-    return line.reversed().stream()
-        .filter(each -> there.containsKey(each.id()))
-        .findFirst()
-        .orElse(null);
+    boolean has(@Nullable UUID snapshot) {
+      return snapshots.containsKey(snapshot);
+    }
+
+    @Nullable UUID newest() {
+      return snapshots.isEmpty() ? null : snapshots.lastEntry().getKey();
+    }
   }
 
-  /// A fast clone goes on from the disk that it was made from, where the other side has a copy of
-  /// that under its name.
-  ///
-  /// @param there what the other side has of the clone
-  private Start startOfClone(DiskAddress disk, Map<UUID, String> there) throws IOException {
-    List<SnapshotView> beneath = clones ? book.beneath(disk) : List.of();
-    SnapshotView base = newest(beneath, there);
-    if (base != null || !there.isEmpty() || beneath.isEmpty()) {
-      // Its clone was made, and then the connection broke.
-      return new Start(base, "");
-    }
-    String from = DiskAddress.parseDisk(beneath.getFirst().disk()).disk();
-    Map<UUID, String> original;
-    try {
-      original = there(from);
-    } catch (RefusedException _) {
-      // This key may send one disk alone.
-      return new Start(null, "");
-    }
-    base = newest(beneath, original);
-    return new Start(base, base == null ? "" : from + "@" + original.get(base.id()));
-  }
-
-  /// The snapshots that the other side has copies of, by their ids here.
-  private Map<UUID, String> there(String as) throws IOException {
-    wire.line("have", as);
-    wire.flush();
-    Map<UUID, String> there = new HashMap<>();
+  Listing have(String name, SourceId source) throws IOException {
+    request("have", name, source);
+    SequencedMap<UUID, String> snapshots = new LinkedHashMap<>();
     while (true) {
       List<String> line = answer();
       switch (line.getFirst()) {
-        case "copy" -> there.put(Wire.second(line, UUID::fromString), line.getLast());
+        case "copy" ->
+            snapshots.put(Wire.second(line, UUID::fromString), Wire.plain(line.getLast()));
         case "end" -> {
-          return there;
+          UUID recorded = line.size() > 2 ? Note.uuid(line.get(2)) : null;
+          return new Listing(line.contains("old"), snapshots, recorded);
         }
-        default -> throw Wire.strange(String.join(" ", line));
+        default -> throw Wire.unexpected(String.join(" ", line));
       }
     }
   }
 
+  /// Needs [Wire#FOLLOWS].
+  void rename(String from, String to, SourceId source) throws IOException {
+    request("rename", from, to, source);
+    answer("done", 2);
+  }
+
+  /// The answer to [#head].
+  ///
+  /// @param snapshot its address on the receiver
+  /// @param moved false if the replica has local changes and was left as it is
+  record Head(String snapshot, boolean moved) {}
+
+  /// Moves a replica to one of its snapshots. Needs [Wire#FOLLOWS].
+  Head head(String name, UUID snapshot, SourceId source) throws IOException {
+    request("head", name, snapshot, source);
+    List<String> line = answer("head", 3);
+    return new Head(Wire.plain(line.get(2)), line.get(1).equals("moved"));
+  }
+
+  /// The snapshot that a stream starts from.
+  ///
+  /// @param cloned the snapshot on the receiver that the replica is cloned from first, or empty
+  record Base(UUID id, DiskAddress address, String cloned) {
+    static Base of(SnapshotView view) {
+      return new Base(view.id(), History.address(view), "");
+    }
+  }
+
+  /// One snapshot to send.
+  ///
+  /// @param base null to send the whole disk
+  /// @param automatic the receiver's retention may delete it
+  record Step(
+      String replica, SourceId source, @Nullable Base base, SnapshotView next, boolean automatic) {
+    private Object baseId() {
+      return base == null ? Wire.NONE : base.id;
+    }
+  }
+
+  /// @param snapshot its address on the receiver
+  record Sent(String snapshot, long sentBytes, long resumedBytes) {}
+
+  Sent take(Step step) throws IOException {
+    request("part", step.next.id(), step.baseId());
+    List<String> part = answer("part", 3);
+    long known = Wire.second(part, Long::valueOf);
+    long sent;
+    try {
+      sent = stream(step, known, part.get(2));
+    } catch (Outbox.OtherStream _) {
+      known = 0;
+      sent = stream(step, 0, "");
+    }
+    return new Sent(Wire.plain(answer("done", 2).getLast()), sent, known);
+  }
+
+  private long stream(Step step, long known, String digest) throws IOException {
+    Base base = step.base;
+    Outbox out =
+        new Outbox(
+            known,
+            digest,
+            () -> {
+              wire.line(
+                  "take",
+                  step.replica,
+                  step.next.id(),
+                  step.baseId(),
+                  known,
+                  step.automatic ? "scheduled" : "kept",
+                  step.next.created(),
+                  step.next.name(),
+                  base == null ? "" : base.cloned,
+                  step.source);
+              return wire.pieces();
+            });
+    try {
+      varve
+          .diffs()
+          .send(base == null ? null : base.address, History.address(step.next), STREAM, out);
+    } catch (VarveException e) {
+      if (e.getCause() instanceof Outbox.OtherStream other) {
+        throw other;
+      }
+      if (out.isStarted() && !wire.isBroken()) {
+        // End the stream and skip its refusal, so that other disks can use the connection.
+        wire.pieces().close();
+        wire.line();
+      }
+      throw e;
+    }
+    out.close();
+    return out.sent();
+  }
+
+  private void request(Object... words) throws IOException {
+    wire.line(words);
+    wire.flush();
+  }
+
+  private List<String> answer(String first, int words) throws IOException {
+    List<String> line = answer();
+    if (!line.getFirst().equals(first) || line.size() < words) {
+      throw Wire.unexpected(String.join(" ", line));
+    }
+    return line;
+  }
+
+  /// @throws RefusedException for every refusal, with the receiver's problem code
   private List<String> answer() throws IOException {
     List<String> line = wire.line();
     if (line.getFirst().equals("refused") && line.size() == 4) {
@@ -178,75 +238,17 @@ final class Sender implements Copies.Connection {
         code = each.name().equals(line.get(1)) ? each : code;
       }
       throw new RefusedException(
-          code, "the other side: " + Wire.plain(line.get(2)), Wire.plain(line.get(3)));
+          code, "on the receiver: " + Wire.plain(line.get(2)), Wire.plain(line.get(3)));
     }
     return line;
-  }
-
-  private String send(DiskAddress disk, String as, Start from, SnapshotView next)
-      throws IOException {
-    Object base = from.base == null ? Wire.NONE : from.base.id();
-    wire.line("part", next.id(), base);
-    wire.flush();
-    List<String> part = answer();
-    if (!part.getFirst().equals("part") || part.size() != 3) {
-      throw Wire.strange(String.join(" ", part));
-    }
-    long known = Wire.second(part, Long::valueOf);
-    try {
-      stream(disk, as, from, next, known, part.get(2));
-    } catch (Outbox.OtherStream _) {
-      stream(disk, as, from, next, 0, "");
-    }
-    List<String> done = answer();
-    if (!done.getFirst().equals("done")) {
-      throw Wire.strange(String.join(" ", done));
-    }
-    return done.getLast();
-  }
-
-  private void stream(
-      DiskAddress disk, String as, Start from, SnapshotView next, long known, String digest)
-      throws IOException {
-    Outbox out =
-        new Outbox(
-            known,
-            digest,
-            () -> {
-              wire.line(
-                  "take",
-                  as,
-                  next.id(),
-                  from.base == null ? Wire.NONE : from.base.id(),
-                  known,
-                  book.isByClock(disk, next) ? "scheduled" : "kept",
-                  next.created(),
-                  next.name(),
-                  from.cloned);
-              return wire.pieces();
-            });
-    DiskAddress older =
-        from.base == null ? null : DiskAddress.parseDisk(from.base.disk()).at(from.base.name());
-    try {
-      varve.diffs().send(older, disk.at(next.name()), STREAM, out);
-    } catch (VarveException e) {
-      if (e.getCause() instanceof Outbox.OtherStream other) {
-        throw other;
-      }
-      throw e;
-    }
-    out.close();
-    sentBytes += out.sent();
-    resumedBytes += known;
   }
 
   @Override
   public void close() {
     try {
-      wire.line("bye");
-      wire.flush();
+      request("bye");
     } catch (IOException _) {
-      // It has gone already.
+      // Every request has had its answer, so nothing depends on this one.
     }
   }
 }

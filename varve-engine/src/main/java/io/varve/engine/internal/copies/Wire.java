@@ -19,14 +19,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 
-/// One end of a connection between two Varves: lines of words, and bytes in pieces. What comes in
-/// is bounded before it is kept.
+/// One end of a connection between two Varves: lines of words, and data in pieces. Input is bounded
+/// before it is stored.
 final class Wire {
   static final String HELLO = "varve-copy";
   static final String VERSION = "1";
 
-  /// Behind the version: the receiver makes a clone of what it has, and takes what differs.
+  /// Feature: the receiver creates the replica of a fast clone as a fast clone.
   static final String CLONES = "clones";
+
+  /// Feature: the receiver records each replica's source, and has `head` and `rename`.
+  static final String FOLLOWS = "follows";
 
   static final String NONE = "-";
   static final int PIECE = 1 << 18;
@@ -42,7 +45,7 @@ final class Wire {
     this.out = new DataOutputStream(new BufferedOutputStream(new Watched(out), PIECE));
   }
 
-  /// Tells a connection that broke from a store that failed.
+  /// Distinguishes a broken connection from a storage error.
   private final class Watched extends FilterOutputStream {
     private Watched(OutputStream out) {
       super(out);
@@ -63,7 +66,7 @@ final class Wire {
     }
   }
 
-  /// True if the other side has gone.
+  /// True if the peer has closed the connection.
   boolean isBroken() {
     return broken;
   }
@@ -84,16 +87,16 @@ final class Wire {
 
   /// The next line.
   ///
-  /// @throws EOFException if the other side has gone
+  /// @throws EOFException if the peer has closed the connection
   List<String> line() throws IOException {
     StringBuilder line = new StringBuilder();
     for (int c = in.read(); c != '\n'; c = in.read()) {
       if (c < 0) {
         broken = true;
-        throw new EOFException("the other side has gone");
+        throw new EOFException("the peer closed the connection");
       }
       if (line.length() == LONGEST_LINE) {
-        throw strange(line.substring(0, 40) + "...");
+        throw unexpected(line.substring(0, 40) + "...");
       }
       line.append((char) c);
     }
@@ -104,43 +107,43 @@ final class Wire {
       }
       return words;
     } catch (IllegalArgumentException _) {
-      throw strange(line.toString());
+      throw unexpected(line.toString());
     }
   }
 
-  /// The next line, which must begin with a word and have so many in all.
+  /// The next line, which must begin with `first` and have at least that many words.
   List<String> line(String first, int words) throws IOException {
     List<String> line = line();
     if (!line.getFirst().equals(first) || line.size() < words) {
-      throw strange(String.join(" ", line));
+      throw unexpected(String.join(" ", line));
     }
     return line;
   }
 
-  /// What the second word of a line stands for.
+  /// Parses the second word of a line.
   static <T> T second(List<String> line, Function<String, T> parse) {
     try {
       return parse.apply(line.get(1));
     } catch (IllegalArgumentException | IndexOutOfBoundsException _) {
-      throw strange(String.join(" ", line));
+      throw unexpected(String.join(" ", line));
     }
   }
 
-  /// Text of the other side for a terminal, which it must not control.
+  /// Replaces control characters in the peer's text.
   static String plain(String text) {
-    return text.replaceAll("\\p{Cntrl}", "?");
+    return text.replaceAll("\\p{Cc}", "?");
   }
 
-  static DamagedException strange(String line) {
+  static DamagedException unexpected(String line) {
     String shown = plain(line);
     return new DamagedException(
         ProblemCode.DAMAGED_STREAM,
-        "the other side is no Varve that can take or send copies; it began with '%s'"
+        "the peer does not speak Varve's copy protocol: it sent '%s'"
             .formatted(shown.length() > 80 ? shown.substring(0, 80) + "..." : shown),
-        "Look what runs there: a login that prints something is in the way, or an older Varve.");
+        "Check that the login prints nothing and that it runs a Varve with 'disk receive'.");
   }
 
-  /// Bytes for the other side, which learns by [OutputStream#close] that they are whole.
+  /// Sends data in pieces; [OutputStream#close] sends the end marker.
   OutputStream pieces() {
     return new OutputStream() {
       @Override
@@ -165,14 +168,14 @@ final class Wire {
     };
   }
 
-  /// Takes pieces until they are whole.
+  /// Copies pieces up to the end marker.
   ///
-  /// @throws EOFException if the other side goes before that
+  /// @throws EOFException if the connection ends before that
   void copyPieces(OutputStream to) throws IOException {
     byte[] piece = new byte[PIECE];
     for (int length = in.readInt(); length != 0; length = in.readInt()) {
       if (length < 0 || length > PIECE) {
-        throw strange("a piece of " + length + " bytes");
+        throw unexpected("a piece of " + length + " bytes");
       }
       in.readFully(piece, 0, length);
       to.write(piece, 0, length);

@@ -54,8 +54,17 @@ public final class ApplyStream {
   private final Parts parts;
   private final DiskAddress target;
   private final ApplySpec spec;
+  private final @Nullable SnapshotRow branchPoint;
 
   public ApplyStream(Parts parts, DiskAddress target, ApplySpec spec) {
+    this(parts, target, spec, null);
+  }
+
+  /// @param branchPoint lets the stream of a whole disk start a new branch of an existing disk, on
+  ///   this snapshot. None of the snapshot's content shows in the result
+  public ApplyStream(
+      Parts parts, DiskAddress target, ApplySpec spec, @Nullable SnapshotRow branchPoint) {
+    this.branchPoint = branchPoint;
     this.parts = parts;
     this.target = target;
     this.spec = spec;
@@ -69,7 +78,7 @@ public final class ApplyStream {
     }
   }
 
-  private static DamagedException damaged(DiffStreamException e) {
+  public static DamagedException damaged(DiffStreamException e) {
     return new DamagedException(
         ProblemCode.DAMAGED_STREAM,
         String.valueOf(e.getMessage()),
@@ -99,7 +108,9 @@ public final class ApplyStream {
       return outcome(found, there.name(), true, moveOn(there), stream, false);
     }
     Policy.require(parts.context(), found.site(), Verb.STORAGE_SNAPSHOT);
-    requireBase(header, found);
+    if (branchPoint == null) {
+      requireBase(header, found);
+    }
     return receive(stream, origin, found);
   }
 
@@ -189,7 +200,10 @@ public final class ApplyStream {
       throws IOException {
     DiffHeader header = stream.header();
     String name = snapshotName(header);
-    SnapshotRow base = new StreamBase(parts, before, header, spec.trustBase()).find();
+    SnapshotRow base =
+        branchPoint != null
+            ? branchPoint
+            : new StreamBase(parts, before, header, spec.trustBase()).find();
     // To be the base, the disk may have been kept as a snapshot just now.
     Resolver.Found found = parts.resolver().again(before.disk().id(), target);
     boolean move = !spec.stay();
@@ -206,7 +220,9 @@ public final class ApplyStream {
                 baseAddress,
                 again ->
                     parts.sources().open(again, baseAddress, false, UnaryOperator.identity()))) {
-      requireSize(opened.chain().size(), header);
+      if (header.hasBase()) {
+        requireSize(opened.chain().size(), header);
+      }
       LayerRow layer = parts.context().read(tx -> Layers.require(tx, base.layer()));
       ReceiveSnapshot.Plan plan =
           new ReceiveSnapshot.Plan(
@@ -224,7 +240,12 @@ public final class ApplyStream {
           .receive(
               plan,
               opened,
-              chain -> fill(parts.context(), found.site().folder(), stream, chain),
+              chain -> {
+                if (!header.hasBase()) {
+                  DiffApplier.zero(chain, 0, chain.size());
+                }
+                fill(parts.context(), found.site().folder(), stream, chain);
+              },
               tx -> requireFree(tx, found, name));
     }
     boolean moved = move && moveTo(found, name, base);

@@ -4,7 +4,9 @@ package io.varve.engine.internal.diff;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds the snapshot of a disk that has the content of a snapshot elsewhere: because it is that
 /// one, or because its header says that it is a copy of it.
-final class CopyOfSnapshot {
+public final class CopyOfSnapshot {
   private final Parts parts;
   private final Resolver.Found found;
 
@@ -27,7 +29,7 @@ final class CopyOfSnapshot {
 
   /// @param id of the snapshot elsewhere
   /// @return null if there is none
-  @Nullable SnapshotRow find(UUID id) {
+  @Nullable SnapshotRow find(UUID id) throws IOException {
     List<SnapshotRow> rows =
         parts.context().read(tx -> tx.snapshots(found.disk().id())).stream()
             .filter(row -> row.kind() == SnapshotKind.STORAGE)
@@ -37,11 +39,11 @@ final class CopyOfSnapshot {
   }
 
   /// The same among the snapshots of other disks that a fast clone stands on.
-  @Nullable SnapshotRow findBeneath(UUID id) {
+  @Nullable SnapshotRow findBeneath(UUID id) throws IOException {
     return find(id, parts.context().read(tx -> Beneath.of(tx, found.disk())));
   }
 
-  private @Nullable SnapshotRow find(UUID id, List<SnapshotRow> rows) {
+  private @Nullable SnapshotRow find(UUID id, List<SnapshotRow> rows) throws IOException {
     for (SnapshotRow row : rows) {
       if (row.id().equals(id)) {
         return row;
@@ -49,24 +51,20 @@ final class CopyOfSnapshot {
     }
     // The newest first: a stream goes on from there, most of the time.
     for (SnapshotRow row : rows) {
-      if (id.equals(origin(row))) {
+      if (id.equals(origin(parts.context(), found.site(), row))) {
         return row;
       }
     }
     return null;
   }
 
-  private @Nullable UUID origin(SnapshotRow row) {
-    LayerRow layer = parts.context().read(tx -> tx.layer(row.layer())).orElse(null);
-    if (layer == null) {
+  /// The id at the source of a received storage snapshot; null for any other snapshot.
+  public static @Nullable UUID origin(Context context, PoolSite site, SnapshotRow row)
+      throws IOException {
+    LayerRow layer = context.read(tx -> tx.layer(row.layer())).orElse(null);
+    if (layer == null || row.kind() != SnapshotKind.STORAGE) {
       return null;
     }
-    try {
-      VarveIdentity own = LayerFiles.identity(found.site().file(layer)).orElse(null);
-      return own == null ? null : own.origin();
-    } catch (IOException _) {
-      // A file that cannot be read proves nothing.
-      return null;
-    }
+    return LayerFiles.identity(site.file(layer)).map(VarveIdentity::origin).orElse(null);
   }
 }

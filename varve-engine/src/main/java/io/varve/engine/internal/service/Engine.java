@@ -60,7 +60,7 @@ public final class Engine implements Varve {
     this.vms = vmsImpl;
     this.guests = new GuestHostImpl(parts, vmsImpl);
     this.schedules = new SchedulesImpl(context, this);
-    this.copies = new CopiesImpl(context, this);
+    this.copies = new CopiesImpl(parts, this);
     this.host = new DiskHostImpl(parts);
   }
 

@@ -13,6 +13,7 @@ import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.copies.ReplicaHolds;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -400,7 +401,7 @@ final class SnapshotsImpl implements Snapshots {
             snapshot,
             found -> {
               SnapshotRow row = requireStorage(found, snapshot);
-              parts.label().hold(found.site(), found.disk().family(), row, null, "");
+              ReplicaHolds.release(parts, found, row);
               return true;
             });
   }

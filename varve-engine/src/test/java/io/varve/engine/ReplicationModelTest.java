@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static io.varve.engine.TestBed.at;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotView;
+import io.varve.testkit.Seed;
+import io.varve.testkit.SeededTest;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Random changes to the disks of a pool, with replication in between. After each send the replica
+/// equals its source, and no replicated snapshot is ever lost or changed.
+final class ReplicationModelTest {
+  private static final int STEPS = 90;
+  private static final int SECTOR = 512;
+  private static final int SIZE = 512 * TestBed.KIB;
+  private static final List<String> NAMES = List.of("a", "b", "c");
+
+  @TempDir Path root;
+  private TestBed here;
+  private TestBed there;
+  private RandomGenerator random;
+  private final List<String> log = new ArrayList<>();
+
+  /// The content of each snapshot on the receiver, by its id there.
+  private final Map<UUID, ByteBuffer> replicated = new HashMap<>();
+
+  @SeededTest(3)
+  void aReplicaEqualsItsSourceAfterEachSend(Seed seed) {
+    random = seed.random();
+    Path folder = root.resolve(Long.toHexString(seed.value()));
+    try (TestBed source = new TestBed(folder.resolve("here")).withPool().withDisk("a", SIZE);
+        TestBed receiver = new TestBed(folder.resolve("there")).withPool()) {
+      here = source;
+      there = receiver;
+      for (int i = 0; i < STEPS; i++) {
+        step(any(disks(here)));
+      }
+      disks(here).forEach(this::send);
+      there.runJobs();
+      assertThat(snapshotsThere()).isEqualTo(replicated);
+      assertThat(there.varve.upkeep().doctor(TestBed.POOL, DoctorSpec.LOOK).ailments()).isEmpty();
+    } catch (VarveException | AssertionError e) {
+      throw new AssertionError(String.join("\n", log), e);
+    }
+  }
+
+  private void step(String disk) {
+    long size = here.varve.disks().show(at(disk)).size();
+    long start = random.nextLong(size / SECTOR) * SECTOR;
+    int length = (int) Math.min(size - start, random.nextInt(1, 400) * (long) SECTOR);
+    List<SnapshotView> snapshots = here.varve.snapshots().list(at(disk));
+    DiskAddress snapshot = snapshots.isEmpty() ? null : at(disk + "@" + any(snapshots).name());
+    List<String> free = NAMES.stream().filter(name -> !disks(here).contains(name)).toList();
+    int choice = random.nextInt(22);
+    log.add("%d: %s %s".formatted(choice, disk, snapshot));
+    switch (choice) {
+      case 0, 1, 2, 3 -> here.write(disk, start, random.nextInt(256), length);
+      case 4 -> here.varve.data().discard(at(disk), start, length);
+      case 5, 6, 7 -> snapshot(disk, snapshots);
+      case 8 -> here.varve.disks().resize(at(disk), random.nextLong(1, 9) * SIZE / 8, true);
+      case 9 -> here.runJobs();
+      case 10, 11 -> {
+        if (snapshot != null) {
+          here.varve.snapshots().revert(snapshot, null);
+        }
+      }
+      case 12 -> {
+        if (snapshot != null) {
+          here.varve.snapshots().release(snapshot);
+          here.varve.snapshots().delete(List.of(snapshot), Duration.ofHours(random.nextInt(2)));
+        }
+      }
+      case 13 -> {
+        if (!free.isEmpty()) {
+          here.varve.disks().rename(at(disk), any(free));
+        }
+      }
+      case 14 -> {
+        if (!free.isEmpty() && snapshot != null) {
+          here.varve.clones().fast(snapshot, any(free));
+        }
+      }
+      case 15 -> recreate(disk);
+      case 16 -> pruneReplica(disk);
+      default -> send(disk);
+    }
+  }
+
+  /// Few names, so that they collide on the receiver.
+  private void snapshot(String disk, List<SnapshotView> existing) {
+    String name = "s" + random.nextInt(8);
+    if (existing.stream().noneMatch(view -> view.name().equals(name))) {
+      here.varve.snapshots().create(at(disk), name, SnapshotKindChoice.AUTO);
+    }
+  }
+
+  private void recreate(String disk) {
+    here.varve.copies().forget(at(disk), ReplicaLink.TO);
+    here.varve.disks().delete(at(disk), true);
+    if (disks(here).isEmpty() || random.nextBoolean()) {
+      here.withDisk(disk, SIZE);
+    } else {
+      here.varve.clones().fast(at(any(disks(here))), disk);
+    }
+  }
+
+  /// Deletes a snapshot on the receiver, as its retention would.
+  private void pruneReplica(String disk) {
+    if (!disks(there).contains(disk)) {
+      return;
+    }
+    List<SnapshotView> unneeded =
+        there.varve.snapshots().list(at(disk)).stream()
+            .filter(view -> !view.current() && view.clones().isEmpty())
+            .toList();
+    if (!unneeded.isEmpty()) {
+      SnapshotView view = any(unneeded);
+      there.varve.snapshots().delete(at(disk + "@" + view.name()));
+      there.runJobs();
+      replicated.remove(view.id());
+    }
+  }
+
+  private void send(String disk) {
+    byte[] expected = here.readAll(disk);
+    log.add(new ReplicaLink(here, there).send(disk).toString());
+    assertThat(Arrays.mismatch(there.readAll(disk), expected)).as(disk).isEqualTo(-1);
+    assertThat(here.varve.copies().list())
+        .filteredOn(copy -> copy.disk().equals("p/" + disk))
+        .extracting(CopyView::behind)
+        .containsExactly(0);
+    for (SnapshotView view : there.varve.snapshots().list(at(disk))) {
+      replicated.computeIfAbsent(view.id(), _ -> content(view));
+    }
+  }
+
+  private Map<UUID, ByteBuffer> snapshotsThere() {
+    return disks(there).stream()
+        .flatMap(disk -> there.varve.snapshots().list(at(disk)).stream())
+        .collect(Collectors.toMap(SnapshotView::id, this::content));
+  }
+
+  private ByteBuffer content(SnapshotView view) {
+    return ByteBuffer.wrap(there.readAll(view.disk() + "@" + view.name()));
+  }
+
+  private static List<String> disks(TestBed bed) {
+    return bed.varve.disks().list(null).stream().map(DiskView::name).toList();
+  }
+
+  private <T> T any(List<T> all) {
+    return all.get(random.nextInt(all.size()));
+  }
+}
