@@ -5,6 +5,7 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
+import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -36,6 +37,12 @@ public interface Vms {
   List<VmView> list();
 
   VmView show(String name);
+
+  /// One entry for each disk in a virtual pool that a libvirt VM opens as a file. VMs that cannot
+  /// be reached have none; [#list] reports them.
+  default List<VmLayerCount> layerCounts() {
+    return List.of();
+  }
 
   /// Takes a snapshot of all disks of a VM that lie in pools, at one instant: every disk has it, or
   /// none.

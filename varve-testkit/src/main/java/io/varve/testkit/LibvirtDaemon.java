@@ -23,8 +23,7 @@ import org.junit.jupiter.api.Assumptions;
 /// It is a daemon of one user and not of the system: such a one keeps its configuration, sockets,
 /// state and process ids where its environment says, here in a folder that goes with the test.
 /// Since root has no such daemon, a test of root runs it, and so its QEMU, as `nobody`;
-/// [#give(Path)] hands files over. It finds QEMU and `qemu-img`, no other program, and no message
-/// bus.
+/// [#give(Path)] hands files over. It finds only QEMU, `qemu-img` and swtpm, and no message bus.
 ///
 /// **Threads:** one at a time.
 public final class LibvirtDaemon implements Closeable {
@@ -60,6 +59,12 @@ public final class LibvirtDaemon implements Closeable {
     // libvirt asks each QEMU that it finds for its abilities, which takes seconds.
     Files.createSymbolicLink(folder.resolve("bin/qemu-system-x86_64"), qemu);
     Files.createSymbolicLink(folder.resolve("bin/qemu-img"), require("qemu-img"));
+    for (String program : List.of("swtpm", "swtpm_setup", "swtpm_ioctl")) {
+      Optional<Path> found = find(program);
+      if (found.isPresent()) {
+        Files.createSymbolicLink(folder.resolve("bin").resolve(program), found.get());
+      }
+    }
     Files.copy(guest.resolve("vmlinuz"), folder.resolve("vmlinuz"));
     Files.copy(guest.resolve("initrd"), folder.resolve("initrd"));
     Files.writeString(folder.resolve("libvirt/qemu.conf"), "stdio_handler = \"file\"\n");
@@ -74,13 +79,16 @@ public final class LibvirtDaemon implements Closeable {
     return new LibvirtDaemon(folder);
   }
 
-  private static Path require(String program) {
+  private static Optional<Path> find(String program) {
     String places = System.getenv("PATH") + File.pathSeparator + "/usr/sbin";
-    Optional<Path> found =
-        Arrays.stream(places.split(File.pathSeparator))
-            .map(place -> Path.of(place, program))
-            .filter(Files::isExecutable)
-            .findFirst();
+    return Arrays.stream(places.split(File.pathSeparator))
+        .map(place -> Path.of(place, program))
+        .filter(Files::isExecutable)
+        .findFirst();
+  }
+
+  private static Path require(String program) {
+    Optional<Path> found = find(program);
     if (found.isEmpty()) {
       String reason = program + " is not installed: dev/install-test-tools";
       if ("true".equals(System.getenv("CI"))) {

@@ -2,36 +2,38 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.serve.DiskHost;
 import io.varve.server.client.RunningServer;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve attach`: lets the server have a disk, and tells how a VM gets it.
+/// `varve attach`: exports a disk from the server, and optionally adds it to a VM.
 @Command(
     name = "attach",
     description = {
-      "Lets the running server give a disk to VMs, and prints what to paste: the NBD address,",
-      "options of QEMU, and the disk of a libvirt domain. A snapshot can be read, not written.",
-      "The server keeps it in mind: after a restart it serves the same disks.",
+      "Exports a disk from the running server.",
+      "Prints the NBD address, the QEMU options and the libvirt disk element to use.",
+      "Snapshots are exported read-only. Exports persist across server restarts.",
       "",
-      "With --vm the definition of that VM is changed, and nothing is left to paste: from its next",
-      "start on it has the disk from the server. A disk that it has by its file so far stays the",
-      "same device to the guest. 'varve detach DISK --vm VM' turns that back.",
+      "With --vm, Varve changes the VM's libvirt definition instead: from its next",
+      "start, the VM gets the disk from the server. If the VM has the disk as a file,",
+      "the device stays the same to the guest. The command fails if QEMU's user may not",
+      "open the server's socket. 'varve detach DISK --vm VM' undoes the change.",
       "",
-      "With --live a guest that runs gets the disk at once, too. One that has the disk's file open",
-      "keeps that until the VM was shut down, and you are told so.",
-      "",
-      "Plain QEMU keeps no definition. With --live its guest has the disk until the VM ends. The",
-      "next start needs the options that are printed without --vm.",
+      "With --live, the disk is also hot-plugged into a running VM. A VM that has the",
+      "disk's file open keeps the file until it is shut down. Plain QEMU has no stored",
+      "definition, so its next start needs the options that are printed without --vm.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve attach shop",
-      "  varve attach shop@monday     # to look into it",
+      "  varve attach shop@monday     # read-only",
     })
 final class AttachAction extends Action {
   @Parameters(paramLabel = "DISK[@SNAPSHOT]")
@@ -40,24 +42,49 @@ final class AttachAction extends Action {
   @Option(
       names = "--vm",
       paramLabel = "VM",
-      description = "gives it to this VM: a name of 'varve vm list', or a domain of libvirt")
+      description = "adds it to this VM (a name in 'varve vm list', or a libvirt domain)")
   @Nullable String vm;
 
-  @Option(names = "--live", description = "with --vm: the guest gets it now, if it runs")
+  @Option(names = "--live", description = "with --vm: also hot-plugs it into the running VM")
   boolean live;
 
   @Override
   void run(Session session) {
     if (vm != null && disk.contains("@")) {
       throw new UsageException(
-          "--vm takes a disk, and no snapshot", "leave --vm out, and paste what is printed");
+          "--vm takes a disk, not a snapshot", "omit --vm and use the printed options");
     }
     requireVm(live, vm);
     RunningServer server = RunningServer.of(session.varve());
+    attach(server, disk, export -> use(session, server, export));
+  }
+
+  /// Exports a disk and runs an action. If the action fails, a new export is removed again.
+  static void attach(RunningServer server, String disk, Consumer<RunningServer.Export> action) {
+    List<String> before = server.exports().stream().map(RunningServer.Export::disk).toList();
     RunningServer.Export export = server.attach(disk);
+    try {
+      action.accept(export);
+    } catch (VarveException e) {
+      if (!before.contains(export.disk())) {
+        try {
+          server.detach(export.disk(), false);
+        } catch (VarveException second) {
+          throw new RefusedException(
+              e.code(),
+              "%s; %s stays exported: %s".formatted(e.reason(), export.disk(), second.reason()),
+              e.cure(),
+              e);
+        }
+      }
+      throw e;
+    }
+  }
+
+  private void use(Session session, RunningServer server, RunningServer.Export export) {
     for (long process : export.refused()) {
       session.note(
-          "! process %d does not get this disk, which has changed since 'detach --force'. End that process, then start its VM again"
+          "! process %d cannot reconnect: the disk has changed since 'detach --force'. Stop that process and start its VM again"
               .formatted(process));
     }
     AttachText text = new AttachText(export);
@@ -91,10 +118,10 @@ final class AttachAction extends Action {
         AttachText.defined(vm, export.disk(), defined));
   }
 
-  /// For both ways.
+  /// Shared with `detach`.
   static void requireVm(boolean live, @Nullable String vm) {
     if (live && vm == null) {
-      throw new UsageException("--live needs a VM", "name it: --vm VM");
+      throw new UsageException("--live needs a VM", "add --vm VM");
     }
   }
 

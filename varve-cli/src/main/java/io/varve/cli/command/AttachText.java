@@ -6,17 +6,17 @@ import io.varve.image.words.ShellWord;
 import io.varve.server.client.RunningServer;
 import java.util.List;
 
-/// What a user pastes to give a served disk to a VM. The VM waits for the server while that starts
-/// anew, for an hour.
+/// The output of `attach`. The printed configurations make a VM wait up to an hour for a server
+/// restart.
 record AttachText(RunningServer.Export export) {
   private static final int WAIT_SECONDS = 3600;
 
-  /// From when on a VM has what its stored definition has, behind a statement.
+  /// A suffix that says when a change of the stored definition takes effect.
   static String when(RunningServer.Defined defined) {
-    return defined.running() ? ", once it was shut down and started again" : "";
+    return defined.running() ? ", after a shutdown and start" : "";
   }
 
-  /// What a VM has whose definition was changed.
+  /// The result of `--vm`.
   static List<String> defined(String vm, String disk, RunningServer.Defined defined) {
     String line =
         "VM %s has %s from the server, as %s%s"
@@ -24,21 +24,20 @@ record AttachText(RunningServer.Export export) {
     return defined.free()
         ? List.of(
             line,
-            "  its guest can have it now: varve attach %s --vm %s --live"
+            "  to hot-plug it now: varve attach %s --vm %s --live"
                 .formatted(ShellWord.of(disk), ShellWord.of(vm)))
         : List.of(line);
   }
 
-  /// What a VM has that was to get a disk at once.
+  /// The result of `--vm --live`.
   static List<String> given(String vm, String disk, DiskHost.Given given) {
     if (given.now()) {
       String line =
-          "VM %s has %s from the server, as %s: its guest can use it"
-              .formatted(vm, disk, given.device());
+          "VM %s has %s from the server, as %s (hot-plugged)".formatted(vm, disk, given.device());
       return given.cure() == null ? List.of(line) : List.of(line, "  " + given.cure());
     }
     return List.of(
-        "VM %s has %s from the server, as %s, from its next start on: %s"
+        "VM %s has %s from the server, as %s, from its next start: %s"
             .formatted(vm, disk, given.device(), given.why()),
         "  " + given.cure());
   }

@@ -17,17 +17,20 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "detach",
     description = {
-      "Takes a disk from the running server. The disk stays as it is, and VMs can open its file",
-      "again. It is refused while a client would lose the disk.",
+      "Removes an export from the running server.",
+      "The disk is unchanged, and VMs can open its file again. The command fails if a",
+      "client is connected, unless you pass --force.",
       "",
-      "A disk stays served if its pool or a pattern is served too. A client keeps such a disk, and",
-      "--force is refused then: detach the pool or the pattern first.",
+      "A disk stays exported while its pool or a matching pattern is served. Its",
+      "clients then stay connected and --force fails; detach the pool or pattern first.",
       "",
-      "After --force a guest gets the disk again only if it is unchanged. After any change, a",
-      "snapshot too, the server refuses that VM: end it and start it again.",
+      "After --force, a VM can reconnect only if the disk is unchanged. After any",
+      "change, including a snapshot, stop the VM and start it again.",
       "",
-      "With --vm and --live the VM loses the disk: a guest that runs lets go of it, and the",
-      "definition, if there is one, has it no more. Unmount it in the guest first.",
+      "With --vm, the VM's definition names the disk's file again, with the settings",
+      "that it had before 'attach'. This also works if the disk is already detached or",
+      "the server is stopped. With --vm and --live, the disk is instead unplugged from",
+      "the VM and removed from its definition. Unmount it in the guest first.",
     },
     footerHeading = "%nExample:%n",
     footer = {"  varve detach shop"})
@@ -37,33 +40,42 @@ final class DetachAction extends Action {
 
   @Option(
       names = "--force",
-      description = "takes it from a VM that has it open: the VM waits until it is attached again")
+      description = "disconnects clients; a VM waits until the disk is attached again")
   boolean force;
 
   @Option(
       names = "--vm",
       paramLabel = "VM",
-      description =
-          "has this VM open the file itself again: the inverse of 'varve attach DISK --vm VM'")
+      description = "makes this VM open the disk's file again")
   @Nullable String vm;
 
-  @Option(names = "--live", description = "with --vm: takes it out of the VM, also while it runs")
+  @Option(names = "--live", description = "with --vm: removes the disk from the VM, running or not")
   boolean live;
 
   @Override
   void run(Session session) {
     AttachAction.requireVm(live, vm);
-    RunningServer server = RunningServer.of(session.varve());
     if (vm != null && live) {
-      takeOut(session, server, vm);
+      unplug(session, RunningServer.of(session.varve()), vm);
       return;
     }
-    List<String> servedBy = server.detach(disk, force);
+    List<String> servedBy = List.of();
+    NotFoundException notExported = null;
+    try {
+      servedBy = RunningServer.of(session.varve()).detach(disk, force);
+    } catch (NotFoundException e) {
+      // The definition may name an export that is gone, and the VM cannot start until that is
+      // fixed.
+      notExported = e;
+    }
     RunningServer.Defined defined =
-        vm == null ? null : server.define(session.varve(), vm, disk, false);
+        vm == null ? null : RunningServer.restore(session.varve(), vm, disk);
+    if (notExported != null && (defined == null || defined.device() == null)) {
+      throw notExported;
+    }
     Shapes.Shape shape = Shapes.shape().with("disk", disk).with("servedBy", servedBy);
     List<String> lines = new ArrayList<>();
-    lines.add(detached(servedBy));
+    lines.add(notExported == null ? detached(servedBy) : notExported.reason());
     if (defined != null) {
       shape.with("vm", vm).with("device", defined.device());
       lines.add(line(defined));
@@ -71,8 +83,8 @@ final class DetachAction extends Action {
     session.answer(shape, lines);
     if (!servedBy.isEmpty()) {
       session.note(stillServed(servedBy));
-    } else if (force) {
-      session.note("! after a change or a snapshot of the disk, its VM has to be started anew");
+    } else if (force && notExported == null) {
+      session.note("! if the disk changes or gets a snapshot, its VM must be restarted");
     }
   }
 
@@ -83,7 +95,7 @@ final class DetachAction extends Action {
   }
 
   private static String stillServed(List<String> servedBy) {
-    return "! clients keep the disk, and new ones get it. To end that: "
+    return "! clients can still use the disk. To stop that: "
         + servedBy.stream()
             .map(word -> "varve detach " + ShellWord.of(word))
             .collect(Collectors.joining(", "));
@@ -91,26 +103,27 @@ final class DetachAction extends Action {
 
   private String line(RunningServer.Defined defined) {
     return defined.device() == null
-        ? "VM %s did not have it from the server, and stays as it is".formatted(vm)
+        ? "VM %s did not have it from the server and is unchanged".formatted(vm)
         : "VM %s opens its file as %s%s".formatted(vm, defined.device(), AttachText.when(defined));
   }
 
-  private void takeOut(Session session, RunningServer server, String from) {
+  private void unplug(Session session, RunningServer server, String from) {
     DiskHost.Taken taken = server.take(session.varve(), from, disk);
     String device = taken.device() == null ? taken.defined() : taken.device();
     Shapes.Shape shape = Shapes.shape().with("disk", disk);
     List<String> lines = new ArrayList<>();
     lines.add(
         device == null
-            ? "VM %s did not have it, and stays as it is".formatted(from)
-            : "VM %s does not have it any more; it was %s%s"
-                .formatted(from, device, taken.device() == null ? "" : ", and its guest let go"));
+            ? "VM %s did not have it and is unchanged".formatted(from)
+            : "removed from VM %s; it was %s%s"
+                .formatted(from, device, taken.device() == null ? "" : " (unplugged)"));
     List<String> servedBy = List.of();
     try {
       servedBy = server.detach(disk, force);
       lines.add(detached(servedBy));
-    } catch (NotFoundException _) {
-      // Its pool is served, and so is every disk there.
+    } catch (NotFoundException e) {
+      // The VM no longer has the disk, which is all that was asked for.
+      lines.add(e.reason());
     }
     session.answer(
         shape

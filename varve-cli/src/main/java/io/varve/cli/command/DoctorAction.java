@@ -70,7 +70,12 @@ final class DoctorAction extends Action {
     if (names.isEmpty() && !session.script()) {
       lines.add("there is no pool to look at: varve pool create, or varve pool rescan FOLDER");
     }
-    session.answer(Shapes.list("pools", reports.stream().map(Shapes::doctor).toList()), lines);
+    List<String> limits = LayerLimitWarnings.due(session, names::contains);
+    session.answer(
+        Shapes.list("pools", reports.stream().map(Shapes::doctor).toList())
+            .with("warnings", limits),
+        lines);
+    LayerLimitWarnings.print(session, limits);
     if (reports.stream().anyMatch(report -> report.forPeople() > 0)) {
       session.exitWith(ExitCode.FOR_PEOPLE);
     } else if (reports.stream().anyMatch(report -> report.mendable() > 0)) {

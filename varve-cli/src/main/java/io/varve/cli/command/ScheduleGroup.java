@@ -113,7 +113,10 @@ final class ScheduleGroup {
         lines.add(
             "  next: systemctl enable --now varve-upkeep.timer, or let cron call varve upkeep");
       }
-      session.answer(shape(now), lines);
+      List<String> limits =
+          now.keep().isNone() ? List.of() : LayerLimitWarnings.of(session, subject);
+      session.answer(shape(now).with("warnings", limits), lines);
+      LayerLimitWarnings.print(session, limits);
     }
 
     private Schedule merged(ScheduleSubject subject, @Nullable Schedule before) {

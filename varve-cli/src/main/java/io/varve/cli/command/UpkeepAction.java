@@ -75,10 +75,14 @@ final class UpkeepAction extends Action {
         counts.containsKey(Kind.FAILED) || !broken.isEmpty()
             ? ExitCode.ERROR
             : counts.containsKey(Kind.FULL) ? ExitCode.TOO_FULL : ExitCode.OK;
+    List<String> limits =
+        LayerLimitWarnings.due(session, each -> pool == null || pool.equals(each));
+    LayerLimitWarnings.print(session, limits);
     // An HTTP client gets no exit code.
     session.answer(
         Shapes.list("events", events.stream().map(UpkeepAction::shape).toList())
             .with("jobs", jobs.stream().map(JobText::shape).toList())
+            .with("warnings", limits)
             .with("ok", code == ExitCode.OK)
             .with("exitCode", code),
         summary(jobs, broken.size()));

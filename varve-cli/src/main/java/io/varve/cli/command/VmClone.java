@@ -5,9 +5,13 @@ import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.Count;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
+import io.varve.image.words.ShellWord;
+import io.varve.server.client.RunningServer;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -15,19 +19,24 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve vm clone`: a VM from a state of another one.
+/// `varve vm clone`.
 @Command(
     name = "clone",
     description = {
-      "Makes a VM from what another one was at a snapshot of all its disks: fast clones of these,",
-      "or full ones with --full, and a copy of its UEFI variables. Without @SNAP it is what the VM",
-      "is now, also while it runs; the clone then starts as after a power cut.",
-      "Under libvirt the clone is defined there, and known to Varve by the same name. It gets a",
-      "UUID, MAC addresses, a VM generation ID and a TPM of its own. Plain QEMU is started by you,",
-      "with the files that are printed.",
-      "Inside the guest all is equal: its host name and fixed IP addresses, its SSH host keys, its",
-      "machine-id, the UUIDs of its file systems. Change them before both are in one network, for",
-      "example by virt-sysprep or cloud-init.",
+      "Creates a VM from a snapshot of another VM.",
+      "The clone gets fast clones of the disks (full clones with --full) and a copy of",
+      "the UEFI variables. Without @SNAP, Varve takes a snapshot first; if the VM is",
+      "running, the clone boots as after a power failure.",
+      "",
+      "A libvirt clone is defined in libvirt and added to Varve. It gets its own UUID,",
+      "MAC addresses, VM generation ID, TPM, ports, sockets and log files. Devices that",
+      "cannot be shared, such as host devices and writable disks outside pools, are",
+      "dropped. The output lists these changes. For plain QEMU, it lists the options to",
+      "start the clone with.",
+      "",
+      "The guest keeps its host name, static IP addresses, SSH host keys, machine-id",
+      "and file system UUIDs. Change them before both VMs join the same network, for",
+      "example with virt-sysprep or cloud-init.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -39,17 +48,17 @@ final class VmClone extends Action {
   @Parameters(index = "0", paramLabel = "VM[@SNAP]")
   String source = "";
 
-  @Parameters(index = "1", paramLabel = "NEW", description = "its disks are called after it")
+  @Parameters(index = "1", paramLabel = "NEW", description = "name of the clone and its disks")
   String name = "";
 
-  @Option(names = "--full", description = "copies all data: the clone depends on nothing")
+  @Option(names = "--full", description = "copies all data, for an independent clone")
   boolean full;
 
   @Option(
       names = {"-n", "--count"},
       paramLabel = "N",
       defaultValue = "1",
-      description = "makes N clones, NEW-001 to NEW-N: all of them or none")
+      description = "creates N clones, NEW-001 to NEW-N")
   int count;
 
   @Override
@@ -65,15 +74,40 @@ final class VmClone extends Action {
     List<VmCloneOutcome> made =
         session.varve().vms().clone(vm, snapshot, CloneNames.of(name, count), full);
     List<String> lines = new ArrayList<>();
+    List<Shapes.Shape> shapes = new ArrayList<>();
     for (VmCloneOutcome clone : made) {
-      lines.addAll(lines(session, clone));
+      List<String> warnings = new ArrayList<>(clone.warnings());
+      boolean served =
+          clone.served() && clone.address() != null && attach(session, clone, warnings);
+      lines.addAll(lines(session, clone, served, warnings));
+      shapes.add(shape(clone).with("served", served).with("warnings", warnings));
     }
     lines.add(
         "%s in %s".formatted(Count.of(made.size(), "VM"), Elapsed.human(Elapsed.since(start))));
-    session.answer(Shapes.list("clones", made.stream().map(VmClone::shape).toList()), lines);
+    session.answer(Shapes.list("clones", shapes), lines);
   }
 
-  private List<String> lines(Session session, VmCloneOutcome clone) {
+  /// The clone of a served VM is served too. If that fails, it still works with its files.
+  private static boolean attach(Session session, VmCloneOutcome clone, List<String> warnings) {
+    boolean all = true;
+    for (CloneOutcome made : clone.disks()) {
+      String disk = made.disk().address();
+      try {
+        RunningServer server = RunningServer.of(session.varve());
+        AttachAction.attach(
+            server, disk, export -> server.define(session.varve(), clone.name(), disk, true));
+      } catch (VarveException e) {
+        all = false;
+        warnings.add(
+            "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s"
+                .formatted(disk, e.reason(), ShellWord.of(disk), ShellWord.of(clone.name())));
+      }
+    }
+    return all;
+  }
+
+  private List<String> lines(
+      Session session, VmCloneOutcome clone, boolean served, List<String> warnings) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: %s clone of %s, %s"
@@ -88,9 +122,20 @@ final class VmClone extends Action {
     }
     clone.files().forEach(file -> files.row("UEFI variables", file));
     lines.addAll(session.table(files, "  "));
-    if (!clone.left().isEmpty()) {
-      lines.add("  without what lies in no pool: " + String.join(", ", clone.left()));
+    if (served) {
+      lines.add("  its disks come from varve serve, like those of the original");
     }
+    if (!clone.left().isEmpty()) {
+      lines.add("  writable disks that were not cloned: " + String.join(", ", clone.left()));
+    }
+    List<String> listed = clone.left().stream().map(device -> "disk " + device).toList();
+    for (VmCloneChange change : clone.changes()) {
+      if (!listed.contains(change.item())) {
+        lines.add(
+            "  %s %s: %s".formatted(Shapes.word(change.kind()), change.item(), change.detail()));
+      }
+    }
+    warnings.forEach(warning -> lines.add("  ! " + warning));
     lines.addAll(start(session, clone));
     return lines;
   }
@@ -101,7 +146,8 @@ final class VmClone extends Action {
       return List.of("  start it: " + VmAddress.virsh(address, "start"));
     }
     List<String> lines = new ArrayList<>();
-    lines.add("  start it with the command line of the original, other MAC addresses, and");
+    lines.add("  start it with the original's command line, but with its own MAC addresses,");
+    lines.add("  ports, sockets and TPM state, and with");
     for (CloneOutcome disk : clone.disks()) {
       lines.add(
           "    -drive file=$(varve disk path %s),format=qcow2".formatted(disk.disk().address()));
@@ -111,12 +157,12 @@ final class VmClone extends Action {
       lines.add("    -qmp unix:%s,server=on,wait=off".formatted(expected));
     }
     lines.add(
-        "  %s make it known: varve vm add %s --qmp SOCKET"
+        "  %s add it: varve vm add %s --qmp SOCKET"
             .formatted(expected == null ? "then" : "with another monitor,", clone.name()));
     return lines;
   }
 
-  /// The socket at which Varve will look for it, or null.
+  /// The monitor socket that Varve expects the clone at; null if the clone was not added.
   private static @Nullable String expected(Session session, String name) {
     try {
       String address = session.varve().vms().show(name).address();
@@ -132,6 +178,14 @@ final class VmClone extends Action {
         .with("address", clone.address())
         .with("disks", clone.disks().stream().map(Shapes::copy).toList())
         .with("files", clone.files().stream().map(Object::toString).toList())
-        .with("left", clone.left());
+        .with("left", clone.left())
+        .with("changes", clone.changes().stream().map(VmClone::shape).toList());
+  }
+
+  private static Shapes.Shape shape(VmCloneChange change) {
+    return Shapes.shape()
+        .with("kind", Shapes.word(change.kind()))
+        .with("item", change.item())
+        .with("detail", change.detail());
   }
 }

@@ -31,7 +31,7 @@ class AttachQemuIT {
         assertThat(bed.refused("attach", "shop", "--vm", "web")).contains("--live");
         for (int i = 0; i < 2; i++) {
           assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
-              .contains("VM web has p/shop from the server", "its guest can use it", "next start");
+              .contains("VM web has p/shop from the server", "hot-plugged", "next start");
         }
 
         GuestShell shell = new GuestShell(guest.agent());
@@ -40,7 +40,7 @@ class AttachQemuIT {
         assertThat(shell.run("head -n 1 /dev/vdb")).isEqualTo(LINE + "\n");
 
         assertThat(bed.run("detach", "shop", "--vm", "web", "--live"))
-            .contains("its guest let go", "detached shop");
+            .contains("unplugged", "detached shop");
         assertThat(shell.run("ls /dev")).contains("vda").doesNotContain("vdb");
         assertThat(bed.run("detach", "shop", "--vm", "web", "--live")).contains("did not have it");
         guest.awaitProgress();

@@ -98,7 +98,7 @@ class AttachVmIT {
           .contains("VM web has p/shop from the server, as vda");
       assertThat(bed.virsh("dumpxml", "web")).contains(file.toString());
       assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
-          .contains("as vda, from its next start on: its guest has the disk's file open as vda");
+          .contains("as vda, from its next start: the VM has the disk's file open as vda");
       assertThat(bed.refused("detach", "shop", "--vm", "web", "--live")).contains("file open");
       bed.virsh("destroy", "web");
 
@@ -130,14 +130,14 @@ class AttachVmIT {
       daemon.defineGuest("web", "", root);
       bed.know("web");
       assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
-          .contains("as vdb, from its next start on: the VM is off");
+          .contains("as vdb, from its next start: the VM is off");
       bed.run("detach", "shop", "--vm", "web", "--live");
       assertThat(bed.virsh("dumpxml", "web")).doesNotContain("nbd.sock");
 
       bed.virsh("start", "web");
       daemon.console("web").awaitProgress();
       assertThat(bed.run("attach", "shop", "--vm", "web", "--live"))
-          .contains("VM web has p/shop from the server, as vdb: its guest can use it");
+          .contains("VM web has p/shop from the server, as vdb (hot-plugged)");
       assertThat(bed.virsh("dumpxml", "web", "--inactive")).contains("nbd.sock");
       awaitDisk("vdb");
 
@@ -145,7 +145,7 @@ class AttachVmIT {
       assertThat(bed.refused("detach", "shop", "--vm", "web", "--live")).contains("is paused");
       bed.virsh("resume", "web");
       assertThat(bed.run("detach", "shop", "--vm", "web", "--live"))
-          .contains("it was vdb, and its guest let go", "detached shop");
+          .contains("it was vdb (unplugged)", "detached shop");
       assertThat(bed.virsh("dumpxml", "web")).doesNotContain("nbd.sock");
       assertThat(bed.virsh("dumpxml", "web", "--inactive")).doesNotContain("nbd.sock");
       // Nobody has it any more.

@@ -20,7 +20,7 @@ class AttachWordsTest {
       bed.run("attach", "shop");
       assertThat(bed.run("detach", "shop", "--force"))
           .contains("still served by: p", "varve detach p")
-          .doesNotContain("started anew");
+          .doesNotContain("must be restarted");
     }
   }
 
@@ -30,7 +30,7 @@ class AttachWordsTest {
     String vm = "qemu+unix:///system?socket=" + sockets.resolve("none") + "#nope";
     try (AttachBed bed = new AttachBed(folder, sockets, null)) {
       assertThat(bed.refused("attach", "shop", "--vm", vm).replaceAll("\\s+", " "))
-          .contains("is no VM of 'varve vm list'", "libvirt");
+          .contains("is not in 'varve vm list'", "libvirt");
     }
   }
 }

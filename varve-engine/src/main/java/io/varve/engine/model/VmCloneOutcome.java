@@ -8,14 +8,30 @@ import org.jspecify.annotations.Nullable;
 /// A VM that was cloned.
 ///
 /// @param name of the clone
-/// @param address how it is reached; null where no program keeps definitions of VMs: the user
-///   starts it with the new disks
-/// @param disks one for each disk of the original that lies in a pool
-/// @param files of its own that were copied, such as UEFI variables
-/// @param left devices of the original that lie in no pool, and that the clone does not have
+/// @param address how it is reached; null if there is no stored definition, as with plain QEMU
+/// @param disks one for each writable disk of the original that is in a pool
+/// @param files copied for the clone, such as UEFI variables
+/// @param left writable disks of the original that the clone does not have, by device
+/// @param changes how its definition differs from the original's, apart from its name, UUID, MAC
+///   addresses and `disks`
+/// @param served true if the original gets its disks from `varve serve`. The clone is defined with
+///   files regardless, until its disks are attached
+/// @param warnings steps that failed without harm to the clone, one sentence each
 public record VmCloneOutcome(
     String name,
     @Nullable String address,
     List<CloneOutcome> disks,
     List<Path> files,
-    List<String> left) {}
+    List<String> left,
+    List<VmCloneChange> changes,
+    boolean served,
+    List<String> warnings) {
+  public VmCloneOutcome(
+      String name,
+      @Nullable String address,
+      List<CloneOutcome> disks,
+      List<Path> files,
+      List<String> left) {
+    this(name, address, disks, files, left, List.of(), false, List.of());
+  }
+}

@@ -37,6 +37,12 @@ public interface RunningVm extends AutoCloseable {
     return 800;
   }
 
+  /// The number of layers that count against [#mostLayers] regardless of merges. libvirt keeps
+  /// every layer that a disk has had since the VM started. Zero if merged layers are released.
+  default int countedLayers(VmDisk disk) throws VmException {
+    return 0;
+  }
+
   /// True if [#switchTo] makes the old layers durable after the switch, while the guest goes on.
   /// Else the caller flushes them before, so that the guest need not wait for that.
   default boolean flushesBehind() {

@@ -1,37 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import io.varve.engine.model.VmCloneChange;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The definition of a VM that its program keeps also while the VM is off.
+/// The persistent definition of a VM. Changes apply from the VM's next start.
 public interface StoredVm {
-  /// Stores a VM like this one under another name. Its program gives it identities of its own: a
-  /// UUID, MAC addresses, a VM generation ID.
+  /// Defines a clone of this VM that shares nothing writable or exclusive with it.
   void copy(VmCopy copy) throws VmException;
 
-  /// Deletes it, with all that the program keeps beside it: UEFI variables, the state of a TPM. The
-  /// VM is off. Its disks stay.
-  void delete() throws VmException;
-
-  /// From its next start on the VM has the disk from the server. A disk that it has by one of the
-  /// files so far stays the same device to the guest; else the VM gets one more.
+  /// What [#copy] would change. Changes nothing itself, and does not need the files of `copy`.
   ///
-  /// @return what the VM calls the device
-  default String take(GivenDisk disk) throws VmException {
-    throw new VmException(
-        "this kind of VM cannot be told of disks", "Start it with what varve attach prints.");
+  /// @throws VmException if this VM cannot be cloned safely
+  default List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
+    return List.of();
   }
 
-  /// From its next start on the VM does not have the disk, neither from the server nor by a file.
+  /// Deletes the definition of a VM that is off, with its UEFI variables and TPM state unless
+  /// another VM uses these too. Its disks stay.
+  void delete() throws VmException;
+
+  /// Makes the VM use the server's export. If the VM has one of the disk's files, the device stays
+  /// the same to the guest; otherwise a device is added.
   ///
-  /// @return what the VM called the device; null if it was not to have the disk
+  /// @return the name of the device
+  /// @throws VmException also if the VM's QEMU would not be allowed to open the socket
+  default String take(GivenDisk disk) throws VmException {
+    throw new VmException(
+        "Varve cannot change the disks of this kind of VM",
+        "Start it with the options that varve attach prints.");
+  }
+
+  /// Removes the disk, whether the VM has it as an export or as a file.
+  ///
+  /// @return the name of the device; null if the VM did not have the disk
   default @Nullable String remove(GivenDisk disk) throws VmException {
     return null;
   }
 
-  /// The inverse of [#take]: from its next start on the VM opens the newest file itself.
+  /// The inverse of [#take]: the VM opens the active layer itself.
   ///
-  /// @return what the VM calls the device; null if it does not have the disk from the server
+  /// @return the name of the device; null if the VM does not have the disk from a server
   default @Nullable String giveBack(GivenDisk disk) throws VmException {
     return null;
   }

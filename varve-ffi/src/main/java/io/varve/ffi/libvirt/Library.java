@@ -47,6 +47,7 @@ import java.util.Optional;
 ///   [#free]
 /// @param freePool `int virStoragePoolFree(virStoragePoolPtr pool)`
 /// @param define `virDomainPtr virDomainDefineXML(virConnectPtr conn, const char *xml)`
+/// @param capabilities `char *virConnectGetCapabilities(virConnectPtr conn)`, for [#free]
 /// @param restore `int virDomainRestoreFlags(virConnectPtr conn, const char *from, const char
 ///   *dxml, unsigned int flags)`
 /// @param freeDomain `int virDomainFree(virDomainPtr domain)`
@@ -112,6 +113,7 @@ record Library(
     MethodHandle poolXml,
     MethodHandle freePool,
     MethodHandle define,
+    MethodHandle capabilities,
     MethodHandle restore,
     MethodHandle freeDomain,
     MethodHandle xml,
@@ -177,6 +179,7 @@ record Library(
         returnsPointer(libvirt, "virStoragePoolGetXMLDesc", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virStoragePoolFree", ADDRESS),
         returnsPointer(libvirt, "virDomainDefineXML", ADDRESS, ADDRESS),
+        returnsPointer(libvirt, "virConnectGetCapabilities", ADDRESS),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),
         returnsPointer(libvirt, "virDomainGetXMLDesc", ADDRESS, JAVA_INT),

@@ -58,6 +58,12 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
+  /// `virConnectGetCapabilities`: the XML that describes the host.
+  public String capabilities() throws LibvirtException {
+    MemorySegment connection = pointer();
+    return library.takeText(() -> (MemorySegment) library.capabilities().invokeExact(connection));
+  }
+
   /// The domain of that name, running or off.
   ///
   /// @throws LibvirtException with [LibvirtException#NO_DOMAIN] if there is none

@@ -48,9 +48,13 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_JOB_OPERATION_SNAPSHOT` and `…_SNAPSHOT_REVERT`
   private static final Set<Integer> OPERATIONS = Set.of(6, 7);
 
-  /// `VIR_DOMAIN_UNDEFINE_MANAGED_SAVE`, `…_SNAPSHOTS_METADATA`, `…_NVRAM` and
-  /// `…_CHECKPOINTS_METADATA`: a domain that has any of them is not undefined without.
-  private static final int UNDEFINE_ALL = 1 | 2 | 4 | 16;
+  /// `VIR_DOMAIN_UNDEFINE_MANAGED_SAVE`, `…_SNAPSHOTS_METADATA` and `…_CHECKPOINTS_METADATA`:
+  /// without these flags, libvirt refuses to undefine a domain that has any of them.
+  private static final int UNDEFINE_RECORDS = 1 | 2 | 16;
+
+  private static final int UNDEFINE_NVRAM = 4;
+  private static final int UNDEFINE_KEEP_NVRAM = 8;
+  private static final int UNDEFINE_KEEP_TPM = 64;
 
   /// `VIR_UUID_STRING_BUFLEN`
   private static final int UUID_STRING_BUFLEN = 37;
@@ -173,9 +177,16 @@ public final class LibvirtDomain implements AutoCloseable {
   }
 
   /// `virDomainUndefineFlags`: deletes the stored definition, with what libvirt keeps beside it.
-  public void undefine() throws LibvirtException {
+  ///
+  /// @param keepNvram leaves the file with the UEFI variables
+  /// @param keepTpm leaves the state of the TPM; needs libvirt 8.9
+  public void undefine(boolean keepNvram, boolean keepTpm) throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.undefine().invokeExact(domain, UNDEFINE_ALL));
+    int flags =
+        UNDEFINE_RECORDS
+            | (keepNvram ? UNDEFINE_KEEP_NVRAM : UNDEFINE_NVRAM)
+            | (keepTpm ? UNDEFINE_KEEP_TPM : 0);
+    library.number(() -> (int) library.undefine().invokeExact(domain, flags));
   }
 
   /// `virDomainCreate`: starts it with its stored definition.

@@ -126,6 +126,15 @@ public final class RunningServer {
     return new Defined(defined.device(), defined.running(), defined.free());
   }
 
+  /// Makes the stored definition of a VM name the disk's file again. No server needs to run.
+  public static Defined restore(Varve varve, String vm, String disk) {
+    RunningServer server =
+        DiskHost.of(varve).announced() == null
+            ? new RunningServer(Path.of(ServeLink.SOCKET))
+            : of(varve);
+    return server.define(varve, vm, disk, false);
+  }
+
   /// Gives a disk to a VM, and to its guest at once if that runs.
   public DiskHost.Given give(Varve varve, String vm, String disk) {
     return DiskHost.of(varve)

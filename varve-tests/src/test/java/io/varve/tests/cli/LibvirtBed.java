@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.Varve;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -51,12 +59,39 @@ final class LibvirtBed implements AutoCloseable {
 
   /// Creates a disk in the pool and returns a plain `disk` element for it.
   String diskXml(String name, String device) throws IOException {
+    return diskXml(disk(name), device);
+  }
+
+  static String diskXml(Path file, String device) {
     return """
     <disk type='file' device='disk'>
       <driver name='qemu' type='qcow2'/><source file='%s'/><target dev='%s'/>
     </disk>
     """
-        .formatted(disk(name), device);
+        .formatted(file, device);
+  }
+
+  /// Takes the snapshots `s1` to `sN` of a disk.
+  void snapshots(String disk, int count) throws IOException {
+    Path home = folder.resolve("home");
+    try (Varve varve =
+        Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))))) {
+      for (int i = 1; i <= count; i++) {
+        varve.snapshots().create(DiskAddress.disk("p", disk), "s" + i, SnapshotKindChoice.AUTO);
+      }
+    }
+  }
+
+  /// Runs `varve serve` until the result is closed.
+  TypedServer serve(String... options) throws IOException {
+    List<String> words = new ArrayList<>(List.of("serve", "--listen", folder + "/s"));
+    words.addAll(List.of(options));
+    return new TypedServer(cli, folder.resolve("home"), words.toArray(String[]::new));
+  }
+
+  /// The group of the daemon's QEMU.
+  String group() throws IOException {
+    return Files.readAttributes(folder, PosixFileAttributes.class).group().getName();
   }
 
   /// Defines a domain and adds it to Varve.

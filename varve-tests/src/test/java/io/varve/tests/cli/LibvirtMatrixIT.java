@@ -2,9 +2,13 @@
 package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -61,6 +65,9 @@ class LibvirtMatrixIT {
   static Stream<Row> rows() {
     return Stream.of(
         new Row("tuned disks, one on virtio-scsi with an iothread", LibvirtMatrixIT::tunedDisks),
+        new Row("devices with host resources", LibvirtMatrixIT::hostResources)
+            .cloneNames("graphics vnc", "channel app", "channel pipe", "qemu:commandline")
+            .cloneLacks("/vnc.sock", "/console.log", "/app.sock", "/extra.sock", "52:54:00:47:11"),
         new Row("disks outside the pool", LibvirtMatrixIT::disksOutside)
             .snapshotNames("vdb")
             .cloneNames("vdb")
@@ -89,6 +96,29 @@ class LibvirtMatrixIT {
     </devices>
     """
         .formatted(bed.disk("web"), bed.disk("web-logs"));
+  }
+
+  private static String hostResources(LibvirtBed bed) throws IOException {
+    return """
+    <devices>
+      %2$s
+      <graphics type='vnc'><listen type='socket' socket='%1$s/vnc.sock'/></graphics>
+      <serial type='file'><source path='%1$s/console.log'/></serial>
+      <channel type='unix'>
+        <source mode='bind' path='%1$s/app.sock'/><target type='virtio' name='app'/>
+      </channel>
+      <channel type='pipe'><source path='%3$s'/><target type='virtio' name='pipe'/></channel>
+      <interface type='user'>
+        <mac address='52:54:00:47:11:00'/><model type='virtio'/><rom enabled='no'/>
+      </interface>
+      <video><model type='none'/></video>
+    </devices>
+    <qemu:commandline>
+      <qemu:arg value='-chardev'/>
+      <qemu:arg value='socket,id=extra,path=%1$s/extra.sock,server=on,wait=off'/>
+    </qemu:commandline>
+    """
+        .formatted(bed.folder, bed.diskXml("web", "vda"), bed.image("pipe"));
   }
 
   private static String disksOutside(LibvirtBed bed) throws IOException {
@@ -167,6 +197,128 @@ class LibvirtMatrixIT {
       bed.cli.ok("vm", "revert", "web@one", "--restart", "--yes");
       assertThat(bed.settings("web")).isEqualTo(edited);
       assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web-logs").toString());
+    }
+  }
+
+  /// Earlier versions copied the location of the TPM state into the clone.
+  @Test
+  void deletingAVmKeepsStateThatAnotherDomainUses() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      Path variables = bed.image("vars.fd");
+      Path tpm = Files.createDirectory(bed.folder.resolve("tpm"));
+      LibvirtDaemon.give(tpm);
+      Path keys = bed.image("tpm/tpm2-00.permall");
+      // The TPM needs swtpm and libvirt 10.10, as under dev/with-libvirt-backports.
+      String device =
+          bed.virsh("domcapabilities").contains("<value>emulator</value>")
+              ? "<tpm><backend type='emulator'><source type='dir' path='%s'/></backend></tpm>"
+              : "";
+      for (String vm : List.of("web", "old-clone")) {
+        bed.define(vm, "<devices>" + bed.diskXml(vm, "vda") + device.formatted(tpm) + "</devices>");
+        bed.store(
+            bed.stored(vm)
+                .replace(
+                    "</os>",
+                    "<loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram></os>"
+                        .formatted(bed.image("code.fd"), variables)));
+      }
+      bed.cli.ok("vm", "clone", "web", "test");
+      assertThat(bed.stored("test")).doesNotContain(tpm.toString(), variables.toString());
+
+      bed.cli.ok("vm", "delete", "test", "--undefine", "--yes");
+      bed.cli.ok("vm", "delete", "old-clone", "--undefine", "--yes");
+      assertThat(variables).exists();
+      assertThat(keys).exists();
+
+      bed.cli.ok("vm", "delete", "web", "--undefine", "--yes");
+      assertThat(variables).doesNotExist();
+    }
+  }
+
+  @Test
+  void deletingAVmIsRefusedWhileAnotherVmHasItsDisk() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      String devices = "<devices>" + bed.diskXml("web", "vda") + "</devices>";
+      bed.define("web", devices);
+      bed.define("old-clone", devices);
+
+      assertThat(bed.cli.run("vm", "delete", "old-clone", "--undefine", "--yes").err())
+          .contains("p/web", "VM 'web'");
+      assertThat(bed.file("web")).exists();
+    }
+  }
+
+  @Test
+  void theLayerLimitIsAnnouncedAndThenRefusedCleanly() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.disk("web");
+      bed.snapshots("web", 199);
+      bed.define("web", "<devices>" + LibvirtBed.diskXml(bed.file("web"), "vda") + "</devices>");
+      bed.start("web");
+      bed.cli.ok("snapshot", "delete", "web@s1", "--yes", "--grace", "0");
+      Path active = bed.file("web");
+
+      assertThat(bed.cli.run("vm", "snapshot", "web@more").err())
+          .contains("200 layers", "varve serve");
+      assertThat(bed.file("web")).isEqualTo(active);
+      for (String command : List.of("doctor", "upkeep", "schedule set p --keep 24h")) {
+        assertThat(bed.cli.ok(command.split(" ")).err())
+            .contains("libvirt allows 0 more snapshots of p/web", "varve serve");
+      }
+
+      bed.virsh("destroy", "web");
+      assertThat(bed.cli.ok("doctor", "--json").json().get("warnings").toString())
+          .contains("allows 1 more");
+    }
+  }
+
+  @Test
+  void aServedVmIsShownClonedAndDetachedLikeOthers() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("web", tunedDisks(bed));
+      String settings = bed.settings("web");
+      bed.cli.ok("vm", "snapshot", "web@one");
+      try (TypedServer _ = bed.serve("--group", bed.group())) {
+        bed.cli.ok("attach", "web", "--vm", "web");
+        bed.cli.ok("attach", "web-logs", "--vm", "web");
+        bed.start("web");
+        assertThat(bed.cli.ok("vm", "show", "web").out())
+            .contains("paused", "vda", "p/web", "sda", "p/web-logs", "@one");
+
+        bed.cli.ok("vm", "clone", "web", "test");
+        assertThat(bed.stored("test")).contains("name='p/test'").doesNotContain("p/web");
+        bed.start("test");
+        bed.virsh("destroy", "test");
+        bed.cli.ok("vm", "delete", "test", "--undefine", "--yes");
+        assertThat(bed.cli.ok("disk", "list").out()).contains("p/web-logs").doesNotContain("p/test");
+
+        bed.virsh("destroy", "web");
+        bed.cli.ok("detach", "web", "--force");
+        bed.cli.ok("detach", "web", "--vm", "web");
+      }
+      bed.cli.ok("detach", "web-logs", "--vm", "web");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+      bed.cli.ok("vm", "snapshot", "web@two");
+      bed.start("web");
+      assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web").toString());
+    }
+  }
+
+  @Test
+  void attachIsRefusedIfQemuMayNotOpenTheSocket() throws IOException {
+    assumeTrue(System.getProperty("user.name").equals("root"), "QEMU must run as another user");
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("web", "<devices>" + bed.diskXml("web", "vda") + "</devices>");
+      String before = bed.stored("web");
+      try (TypedServer _ = bed.serve()) {
+        Files.setPosixFilePermissions(bed.folder, PosixFilePermissions.fromString("---r-xr-x"));
+        Cli.Result refused = bed.cli.run("attach", "web", "--vm", "web");
+
+        assertThat(refused.code()).isNotZero();
+        assertThat(refused.err()).contains("--group " + bed.group(), bed.folder + "'");
+        assertThat(bed.stored("web")).isEqualTo(before);
+        assertThat(bed.cli.run("detach", "web").code()).as("the export was removed").isNotZero();
+      }
     }
   }
 

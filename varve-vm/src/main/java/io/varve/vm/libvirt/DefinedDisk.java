@@ -28,8 +28,7 @@ record DefinedDisk(Element element) {
         && !element.getAttribute("device").equals("cdrom");
   }
 
-  /// What it has open at the top of its chain; empty for a drive without a medium, and for what is
-  /// no file of this host.
+  /// The top of its backing chain; empty for a drive without a medium and for a remote disk.
   Optional<Path> file() {
     return fileOf(element);
   }
@@ -68,7 +67,7 @@ record DefinedDisk(Element element) {
         .or(() -> Xml.child(layer, "source").flatMap(Volumes::file));
   }
 
-  /// What it is where it comes over NBD from a program of this host.
+  /// Present if it is an NBD export on a unix socket.
   Optional<ServedDisk> served() {
     return Xml.child(element, "source")
         .filter(source -> source.getAttribute("protocol").equals("nbd"))
@@ -77,7 +76,8 @@ record DefinedDisk(Element element) {
                 .map(host -> host.getAttribute("socket"))
                 .filter(socket -> !socket.isEmpty())
                 .map(socket ->
-                    new ServedDisk(device(), source.getAttribute("name"), Path.of(socket))));
+                    new ServedDisk(
+                        device(), source.getAttribute("name"), Path.of(socket), writable())));
   }
 
   /// True if it comes from that server.
@@ -175,8 +175,8 @@ record DefinedDisk(Element element) {
     element.getParentNode().removeChild(element);
   }
 
-  /// As an order of its own has it. A guest that runs has other places free than the definition.
-  String withoutPlace() {
+  /// For hot-plugging: without the address, which may be taken in the running VM.
+  String withoutAddress() {
     Element copy = (Element) element.cloneNode(true);
     Xml.children(copy, "address").forEach(copy::removeChild);
     return Xml.text(copy);
@@ -186,8 +186,8 @@ record DefinedDisk(Element element) {
     return Xml.child(element, "driver").orElseGet(() -> Xml.add(element, "driver"));
   }
 
-  /// Puts a qcow2 layer at the top. The chain below is left to the headers of the layers: a domain
-  /// whose definition names a base that was merged away does not start.
+  /// Puts a qcow2 layer at the top. The backing chain is left to the layers' headers, because a
+  /// domain does not start if its definition names a backing file that was merged.
   void pointAt(Path layer) {
     element.setAttribute("type", "file");
     Element source = Xml.child(element, "source").orElseGet(() -> Xml.add(element, "source"));

@@ -137,7 +137,7 @@ final class Definition {
     return DefinedFiles.of(root());
   }
 
-  private Element root() {
+  Element root() {
     return document.getDocumentElement();
   }
 

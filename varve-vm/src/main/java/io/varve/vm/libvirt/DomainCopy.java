@@ -1,93 +1,202 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmCopy;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import org.w3c.dom.Document;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.w3c.dom.Element;
 
-/// Turns the definition of a domain into that of another one. What identifies the domain is left
-/// out, and libvirt makes it anew when it stores the definition.
+/// Turns the definition of a domain into that of a clone, which shares nothing writable or
+/// exclusive with it. Identifiers are removed, and libvirt generates new ones. [DeviceCopy] handles
+/// the devices other than disks.
 final class DomainCopy {
-  private static final List<String> PORTS = List.of("serial", "parallel", "console", "channel");
+  private static final String QEMU = "http://libvirt.org/schemas/domain/qemu/1.0";
+
+  /// Children of `domain` that two domains can have in common.
+  private static final Set<String> SHAREABLE =
+      Set.of(
+          """
+          title description maxMemory memory currentMemory blkiotune memtune memoryBacking vcpu
+          vcpus iothreads iothreadids defaultiothread cputune numatune resource idmap features cpu
+          clock on_poweroff on_reboot on_crash on_lockfailure pm perf keywrap launchSecurity
+          throttlegroups\
+          """
+              .split("\\s"));
 
   private final Element domain;
   private final VmCopy copy;
+  private final CloneEdits edits;
 
   private DomainCopy(Element domain, VmCopy copy) {
     this.domain = domain;
     this.copy = copy;
+    this.edits = new CloneEdits(domain, copy.name());
   }
 
-  static void apply(Document document, VmCopy copy) {
-    new DomainCopy(document.getDocumentElement(), copy).apply();
+  /// Changes `stored` in place.
+  ///
+  /// @param live the definition that the device names of `copy` refer to
+  /// @throws VmException if the domain cannot be cloned safely
+  static List<VmCloneChange> apply(Definition stored, Definition live, VmCopy copy)
+      throws VmException {
+    DomainCopy clone = new DomainCopy(stored.root(), copy);
+    clone.disks(stored, live);
+    for (Element element : Xml.children(stored.root())) {
+      clone.edit(element);
+    }
+    return clone.edits.changes();
   }
 
-  private void apply() {
-    Optional<Element> name = Xml.child(domain, "name");
-    String old = name.map(Element::getTextContent).orElse("");
-    name.ifPresent(element -> element.setTextContent(copy.name()));
-    remove(domain, "uuid");
-    Xml.child(domain, "genid").ifPresent(id -> id.setTextContent(""));
-    firmwareTables();
-    Xml.child(domain, "os").flatMap(boot -> Xml.child(boot, "nvram")).ifPresent(this::variables);
-    Xml.child(domain, "devices").ifPresent(devices -> devices(devices, old));
-  }
-
-  private static void remove(Element parent, String name) {
-    Xml.children(parent, name).forEach(parent::removeChild);
-  }
-
-  /// The UUID may stand in the tables that the guest's firmware shows, too.
-  private void firmwareTables() {
-    for (Element tables : Xml.children(domain, "sysinfo")) {
-      for (Element system : Xml.children(tables, "system")) {
-        Xml.children(system, "entry").stream()
-            .filter(entry -> entry.getAttribute("name").equals("uuid"))
-            .forEach(system::removeChild);
+  private void edit(Element element) throws VmException {
+    if (element.getNamespaceURI() != null) {
+      extension(element);
+      return;
+    }
+    switch (element.getLocalName()) {
+      case "name" -> element.setTextContent(copy.name());
+      case "uuid", "hwuuid" -> domain.removeChild(element);
+      case "genid" -> element.setTextContent("");
+      case "metadata" -> metadata(element);
+      case "sysinfo" -> sysinfo(element);
+      case "os" -> firmware(element);
+      case "seclabel" -> securityLabel(element);
+      case "devices" -> Xml.children(element).forEach(new DeviceCopy(edits)::edit);
+      default -> {
+        if (!SHAREABLE.contains(element.getLocalName())) {
+          edits.unchecked(element.getTagName());
+        }
       }
     }
   }
 
-  /// Without a file of its own, libvirt makes one from the template of the firmware.
+  private void extension(Element element) {
+    if (QEMU.equals(element.getNamespaceURI()) && element.getLocalName().equals("commandline")) {
+      edits.drop(element, "qemu:commandline", "it may name files or ports");
+    } else {
+      edits.unchecked(element.getTagName());
+    }
+  }
+
+  /// Varve's own metadata describes the original.
+  private static void metadata(Element metadata) {
+    Xml.children(metadata).stream()
+        .filter(each -> String.valueOf(each.getNamespaceURI()).startsWith("urn:varve"))
+        .forEach(metadata::removeChild);
+  }
+
+  /// Without an entry, the guest sees the UUID of its domain.
+  private static void sysinfo(Element sysinfo) {
+    Xml.descendants(sysinfo, "system", "entry").stream()
+        .filter(entry -> entry.getAttribute("name").equals("uuid"))
+        .forEach(entry -> entry.getParentNode().removeChild(entry));
+  }
+
+  private void firmware(Element os) throws VmException {
+    for (Element loader : Xml.children(os, "loader")) {
+      if (loader.getAttribute("type").equals("pflash")
+          && !loader.getAttribute("readonly").equals("yes")
+          && !loader.getTextContent().isBlank()) {
+        throw new VmException(
+            "a clone would share the writable firmware image " + loader.getTextContent().strip(),
+            "Give the VM a read-only loader and a separate nvram file with virsh edit.");
+      }
+    }
+    Xml.children(os, "nvram").forEach(this::variables);
+    for (Element store : Xml.children(os, "varstore")) {
+      store.removeAttribute("path");
+      edits.changed("UEFI variables", "reset to the firmware's defaults");
+    }
+  }
+
+  /// Without a path, libvirt creates a file from the firmware's template.
   private void variables(Element nvram) {
-    nvram.setTextContent("");
+    Optional<VmFile> own =
+        copy.files().stream().filter(file -> file.name().equals("uefi-vars")).findFirst();
     nvram.removeAttribute("type");
-    copy.files().stream()
-        .filter(file -> file.name().equals("uefi-vars"))
-        .map(VmFile::file)
-        .findFirst()
-        .ifPresent(file -> nvram.setTextContent(file.toString()));
-  }
-
-  private void devices(Element devices, String old) {
-    for (Element element : Xml.children(devices, "disk")) {
-      DefinedDisk disk = new DefinedDisk(element);
-      Path file = copy.disks().get(disk.device());
-      if (file != null) {
-        disk.pointAt(file);
-      } else if (copy.left().contains(disk.device())) {
-        devices.removeChild(element);
-      }
-    }
-    Xml.children(devices, "interface").forEach(card -> remove(card, "mac"));
-    for (String port : PORTS) {
-      for (Element element : Xml.children(devices, port)) {
-        Xml.child(element, "source").ifPresent(source -> rename(source, old));
-      }
+    nvram.setTextContent(own.map(file -> file.file().toString()).orElse(""));
+    if (own.isEmpty()) {
+      edits.changed("UEFI variables", "reset to the firmware's defaults");
     }
   }
 
-  /// Two domains that run cannot share a socket; a log file of both tells of neither.
-  private void rename(Element source, String old) {
-    String path = source.getAttribute("path");
-    int name = path.lastIndexOf('/') + 1;
-    if (!old.isEmpty() && path.indexOf(old, name) >= 0) {
-      source.setAttribute(
-          "path", path.substring(0, name) + path.substring(name).replace(old, copy.name()));
+  /// A static SELinux or AppArmor label would give each VM access to the other's files. A DAC label
+  /// only names the user that QEMU runs as.
+  private void securityLabel(Element label) {
+    String model = label.getAttribute("model");
+    if (label.getAttribute("type").equals("static") && !model.equals("dac")) {
+      label.setAttribute("type", "dynamic");
+      label.setAttribute("relabel", "yes");
+      label.setTextContent("");
+      edits.changed(("seclabel " + model).strip(), "dynamic instead of static");
     }
+  }
+
+  private void disks(Definition stored, Definition live) {
+    List<DefinedDisk> others = new ArrayList<>(stored.disks());
+    Map<String, Path> unplaced = new TreeMap<>(copy.disks());
+    // By source first: a pending edit may have moved a disk to another device.
+    for (DefinedDisk open : live.disks()) {
+      place(
+          open.device(), others.stream().filter(disk -> sameSource(disk, open)), others, unplaced);
+    }
+    for (String device : List.copyOf(unplaced.keySet())) {
+      place(device, others.stream().filter(disk -> disk.device().equals(device)), others, unplaced);
+    }
+    for (String device : unplaced.keySet()) {
+      edits.dropped("disk " + device, "cloned, but the stored definition does not have it");
+    }
+    for (DefinedDisk disk : others) {
+      if (disk.writable() && hasMedium(disk)) {
+        edits.drop(disk.element(), "disk " + disk.device(), "writable, and not cloned");
+      }
+    }
+  }
+
+  private void place(
+      String device,
+      Stream<DefinedDisk> matches,
+      List<DefinedDisk> others,
+      Map<String, Path> files) {
+    Optional<DefinedDisk> disk = matches.findFirst();
+    Path file = disk.isPresent() ? files.remove(device) : null;
+    if (file != null) {
+      others.remove(disk.orElseThrow());
+      pointAt(disk.orElseThrow(), file);
+    }
+  }
+
+  private void pointAt(DefinedDisk disk, Path file) {
+    if (disk.served().isPresent()) {
+      disk.giveBack(file);
+    } else if (disk.file().isEmpty()) {
+      Xml.remove(disk.element(), "source");
+    }
+    disk.pointAt(file);
+    for (Element label : Xml.descendants(disk.element(), "source", "seclabel")) {
+      if (!label.getAttribute("model").equals("dac") && Xml.child(label, "label").isPresent()) {
+        edits.drop(label, "seclabel of disk " + disk.device(), "it is the original's label");
+      }
+    }
+  }
+
+  private static boolean sameSource(DefinedDisk one, DefinedDisk other) {
+    return one.isOneOf(other.file().stream().toList())
+        || (one.served().isPresent()
+            && one.served().map(ServedDisk::name).equals(other.served().map(ServedDisk::name)));
+  }
+
+  private static boolean hasMedium(DefinedDisk disk) {
+    return !disk.element().getAttribute("device").equals("floppy")
+        || Xml.child(disk.element(), "source").isPresent();
   }
 }

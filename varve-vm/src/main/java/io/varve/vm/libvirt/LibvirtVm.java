@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
@@ -109,6 +110,17 @@ final class LibvirtVm implements RunningVm {
   @Override
   public VmIdentity identity() throws VmException {
     return new VmIdentity(refused(domain.calls()::uuid), domain.name());
+  }
+
+  /// `QEMU_DOMAIN_STORAGE_SOURCE_CHAIN_MAX_DEPTH` in libvirt.
+  @Override
+  public int mostLayers() {
+    return 200;
+  }
+
+  @Override
+  public int countedLayers(VmDisk disk) throws VmException {
+    return answer(domain::now).disk(disk.device()).map(each -> each.chain().size()).orElse(0);
   }
 
   @Override
@@ -220,7 +232,12 @@ final class LibvirtVm implements RunningVm {
 
   /// Each of its orders is answered within the time limit of all.
   private final class Stored implements StoredVm {
-    private final StoredDomain stored = new StoredDomain(domain);
+    private final StoredDomain stored = new StoredDomain(domain, daemon.uri());
+
+    @Override
+    public List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
+      return answer(() -> stored.previewCopy(copy));
+    }
 
     @Override
     public void copy(VmCopy copy) throws VmException {

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// A disk of the server that a guest gets, or gives back, while it runs.
+/// Hot-plugs and unplugs a served disk.
 record Plug(Domain domain, GivenDisk given) {
   /// libvirt itself waits for 5 seconds. A guest under load takes longer.
   private static final Duration LONGEST = Duration.ofSeconds(20);
@@ -25,9 +25,9 @@ record Plug(Domain domain, GivenDisk given) {
         return there.get().device();
       }
       throw new VmException(
-          "its guest has the disk's file open as %s, and no disk can be exchanged beneath a guest"
+          "the VM has the disk's file open as %s, which cannot be replaced while it runs"
               .formatted(there.get().device()),
-          "Shut the VM down, and start it again.");
+          "Shut the VM down and start it again.");
     }
     Definition stored = domain.calls().persistent() ? new StoredDefinition(domain).read() : now;
     DefinedDisk disk = stored.diskFor(given, now);
@@ -35,7 +35,7 @@ record Plug(Domain domain, GivenDisk given) {
       disk.takeFrom(given);
     }
     try {
-      domain.calls().attach(disk.withoutPlace());
+      domain.calls().attach(disk.withoutAddress());
     } catch (LibvirtException e) {
       throw new VmException("libvirt refused: " + e.getMessage(), cure(e), e);
     }
@@ -45,8 +45,8 @@ record Plug(Domain domain, GivenDisk given) {
   private static String cure(LibvirtException e) {
     String why = String.valueOf(e.getMessage());
     return why.contains("Permission denied")
-        ? "Let the user of libvirt's QEMU in: start the server with --group GROUP."
-        : "Shut the VM down, and start it again.";
+        ? "Restart varve serve with --group and the group that QEMU runs as."
+        : "Shut the VM down and start it again.";
   }
 
   /// Returns the device; null if the guest does not have it from the server.
@@ -58,26 +58,25 @@ record Plug(Domain domain, GivenDisk given) {
     }
     if (!there.get().comesFrom(given)) {
       throw new VmException(
-          "the guest of '%s' has the disk's file open as %s, and not the server's disk"
+          "'%s' has the disk's file open as %s, not the server's export"
               .formatted(domain.name(), there.get().device()),
-          "Shut the VM down, then try again.");
+          "Shut the VM down and retry.");
     }
     String device = there.get().device();
     requirePossible(now, device);
     LibvirtException refusal = null;
     try {
-      domain.calls().detach(there.get().withoutPlace());
+      domain.calls().detach(there.get().withoutAddress());
     } catch (LibvirtException e) {
       refusal = e;
     }
     for (Duration left = LONGEST; has(device); left = left.minus(STEP)) {
       if (refusal != null || left.isNegative()) {
         throw new VmException(
-            "the guest of '%s' does not let go of %s%s"
+            "the guest of '%s' did not release %s%s"
                 .formatted(
                     domain.name(), device, refusal == null ? "" : ": " + refusal.getMessage()),
-            "A guest that still boots, or hangs, gives no answer. See to it, then try again; or"
-                + " shut it down.",
+            "A guest that is booting or hung does not respond. Retry later, or shut it down.",
             refusal);
       }
       pause();
@@ -88,15 +87,15 @@ record Plug(Domain domain, GivenDisk given) {
   private void requirePossible(Definition now, String device) throws VmException, LibvirtException {
     if (domain.state() == VmState.PAUSED) {
       throw new VmException(
-          "'%s' is paused, and its guest cannot let go of %s".formatted(domain.name(), device),
-          "Let it go on, then try again: virsh resume '" + domain.name() + "'.");
+          "'%s' is paused, so its guest cannot release %s".formatted(domain.name(), device),
+          "Resume it and retry: virsh resume '" + domain.name() + "'.");
     }
     Optional<DefinedDisk> first = now.disks().stream().filter(DefinedDisk::writable).findFirst();
     if (first.filter(disk -> disk.device().equals(device)).isPresent()) {
       throw new VmException(
-          "%s is the first disk of '%s', and its guest may run from it"
+          "%s is the first disk of '%s', and may be its system disk"
               .formatted(device, domain.name()),
-          "Shut the VM down, then try again.");
+          "Shut the VM down and retry.");
     }
   }
 
@@ -109,7 +108,7 @@ record Plug(Domain domain, GivenDisk given) {
       Thread.sleep(STEP);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new VmException("interrupted while the guest lets go of a disk", "", e);
+      throw new VmException("interrupted while waiting for the guest to release a disk", "", e);
     }
   }
 }

@@ -8,16 +8,16 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.util.List;
 
-/// Ends a domain as if its power went, and starts it with other layers.
+/// Powers a domain off and starts it on other layers.
 ///
-/// The definition is changed while the domain is off. So what it names tells a recovery how far
-/// this came: the layers that the VM had, or the new ones.
+/// The definition changes while the domain is off, so recovery can tell from the layers that it
+/// names how far this got.
 record Restart(Domain domain, List<NewLayer> layers) {
   void run() throws VmException, LibvirtException {
     if (!domain.calls().persistent()) {
       throw new VmException(
           "libvirt has no stored definition of '" + domain.name() + "' to start it from",
-          "Store one (virsh define), or stop the VM and start it yourself.");
+          "Define it with virsh define, or shut it down and revert without --restart.");
     }
     StoredDefinition stored = new StoredDefinition(domain);
     Definition running = domain.now();
@@ -33,7 +33,7 @@ record Restart(Domain domain, List<NewLayer> layers) {
       }
       disks.forEach(disk -> disk.pointAt(layer.file()));
     }
-    // An earlier call may have been cut short here.
+    // An earlier call may have been interrupted here.
     if (domain.state() != VmState.OFF) {
       domain.calls().destroy();
     }
@@ -43,7 +43,7 @@ record Restart(Domain domain, List<NewLayer> layers) {
     } catch (LibvirtException e) {
       startAsBefore(stored, old, e);
       throw new VmException(
-          "libvirt started '%s' again with the disks it had, since others were refused: %s"
+          "libvirt refused the reverted disks, and '%s' was restarted on its previous ones: %s"
               .formatted(domain.name(), e.getMessage()),
           new FileGuard(running).cure(e, layers),
           e);
@@ -58,7 +58,7 @@ record Restart(Domain domain, List<NewLayer> layers) {
     } catch (LibvirtException e) {
       e.addSuppressed(why);
       throw new NoAnswerException(
-          "'%s' was stopped and does not start: %s".formatted(domain.name(), why.getMessage()), e);
+          "'%s' was stopped and failed to start: %s".formatted(domain.name(), why.getMessage()), e);
     }
   }
 }

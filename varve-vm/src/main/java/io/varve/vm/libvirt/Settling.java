@@ -7,11 +7,11 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.util.List;
 
-/// Waits until libvirt is done with an order whose sender has ended: it carries that out, takes
-/// back what it did not switch to, thaws the guest and lets it go on.
+/// Waits for libvirt to finish a snapshot whose caller was killed. libvirt completes it or rolls it
+/// back, and thaws and resumes the guest.
 ///
-/// A libvirtd that ended too, in the moment between adding a layer and switching to it, leaves the
-/// layer open until the VM ends.
+/// If libvirtd was also killed between adding a layer and switching to it, the layer stays open
+/// until the VM stops.
 record Settling(Domain domain) {
   private static final int TRIES = 600;
   private static final int PAUSE_MILLIS = 100;
@@ -21,8 +21,8 @@ record Settling(Domain domain) {
     for (int tries = 0; domain.state() != VmState.OFF && domain.calls().takesSnapshot(); tries++) {
       if (tries == TRIES) {
         throw new VmException(
-            "libvirt still takes a snapshot of '" + domain.name() + "'",
-            "Try again when it is done: virsh domjobinfo '" + domain.name() + "'.");
+            "libvirt is still taking a snapshot of '" + domain.name() + "'",
+            "Retry when it has finished: virsh domjobinfo '" + domain.name() + "'.");
       }
       pause();
     }
@@ -34,7 +34,7 @@ record Settling(Domain domain) {
     for (NewLayer layer : unused) {
       if (now.disks().stream().anyMatch(disk -> disk.chain().contains(layer.file()))) {
         throw new VmException(
-            "'" + domain.name() + "' uses " + layer.file(), "Shut the VM down, then try again.");
+            "'" + domain.name() + "' uses " + layer.file(), "Shut the VM down and retry.");
       }
     }
     if (thaw && domain.state() == VmState.RUNNING) {
@@ -47,7 +47,7 @@ record Settling(Domain domain) {
       Thread.sleep(PAUSE_MILLIS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new VmException("interrupted while libvirt takes a snapshot", "", e);
+      throw new VmException("interrupted while waiting for libvirt's snapshot", "", e);
     }
   }
 
@@ -55,7 +55,7 @@ record Settling(Domain domain) {
     try {
       domain.calls().thaw();
     } catch (LibvirtException e) {
-      // A guest whose agent is missing, or does not run, has frozen nothing since its start.
+      // Without a running agent, the guest cannot have been frozen since it started.
       if (e.code() != LibvirtException.ARGUMENT_UNSUPPORTED
           && e.code() != LibvirtException.AGENT_UNRESPONSIVE) {
         throw e;

@@ -9,14 +9,14 @@ import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 
-/// The order to a domain to write into new layers: a `domainsnapshot`.
+/// Builds `domainsnapshot` requests.
 ///
-/// It names every disk of the domain: libvirt makes overlays of its own for those that it does not
-/// find here.
+/// An external snapshot names every disk of the domain, because libvirt creates its own overlays
+/// for disks that are missing.
 final class SnapshotXml {
   private SnapshotXml() {}
 
-  /// @param domain the definition that the domain runs with
+  /// @param domain the live definition
   /// @param memory where its memory goes, null for none
   static String of(Definition domain, List<NewLayer> layers, @Nullable Path memory) {
     Document document = Xml.empty();
@@ -39,7 +39,7 @@ final class SnapshotXml {
     return Xml.text(document);
   }
 
-  /// One inside the images of all disks that can be written, with memory.
+  /// An internal snapshot of all writable disks, with memory.
   static String inside(String name) {
     Document document = Xml.empty();
     Element root = document.createElementNS(null, "domainsnapshot");

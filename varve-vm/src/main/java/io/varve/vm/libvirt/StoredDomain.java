@@ -1,27 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.GivenDisk;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmException;
-import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Files;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.w3c.dom.Document;
 
-/// A domain as libvirt keeps it while it is off.
-record StoredDomain(Domain domain) implements StoredVm {
-  /// With passwords, which the copy needs too.
-  private static final int WHOLE = LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE;
-
+/// The persistent definition of a libvirt domain.
+///
+/// @param uri of its libvirt daemon
+record StoredDomain(Domain domain, String uri) implements StoredVm {
   @Override
   public void copy(VmCopy copy) throws VmException {
     try {
-      Document document = Xml.parse(domain.calls().xml(WHOLE));
-      DomainCopy.apply(document, copy);
-      domain.connection().define(Xml.text(document));
+      Definition clone = new StoredDefinition(domain).read();
+      DomainCopy.apply(clone, domain.ofGuest(), copy);
+      domain.connection().define(clone.xml());
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
+  public List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
+    try {
+      return DomainCopy.apply(new StoredDefinition(domain).read(), domain.ofGuest(), copy);
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }
@@ -30,7 +40,8 @@ record StoredDomain(Domain domain) implements StoredVm {
   @Override
   public void delete() throws VmException {
     try {
-      domain.calls().undefine();
+      SharedState shared = SharedState.of(domain);
+      domain.calls().undefine(shared.nvram(), shared.tpm());
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }
@@ -41,6 +52,10 @@ record StoredDomain(Domain domain) implements StoredVm {
     try {
       StoredDefinition stored = new StoredDefinition(domain);
       Definition definition = stored.read();
+      Optional<QemuUser> user = QemuUser.of(definition, domain.connection().capabilities(), uri);
+      if (user.isPresent()) {
+        user.get().requireAccess(given.socket());
+      }
       DefinedDisk disk = definition.diskFor(given, domain.now());
       disk.takeFrom(given);
       stored.write(definition);
@@ -73,7 +88,9 @@ record StoredDomain(Domain domain) implements StoredVm {
       StoredDefinition stored = new StoredDefinition(domain);
       Definition definition = stored.read();
       Optional<DefinedDisk> disk =
-          definition.disks().stream().filter(each -> each.comesFrom(given)).findFirst();
+          definition.disks().stream()
+              .filter(each -> each.comesFrom(given) || cameFromStoppedServer(each, given))
+              .findFirst();
       if (disk.isEmpty()) {
         return null;
       }
@@ -83,5 +100,14 @@ record StoredDomain(Domain domain) implements StoredVm {
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }
+  }
+
+  /// The server may have been stopped, or restarted with another directory.
+  private static boolean cameFromStoppedServer(DefinedDisk disk, GivenDisk given) {
+    return disk.served()
+        .filter(own -> own.name().equals(given.name()))
+        .map(ServedDisk::socket)
+        .filter(socket -> socket.endsWith(given.socket().getFileName()) && Files.notExists(socket))
+        .isPresent();
   }
 }

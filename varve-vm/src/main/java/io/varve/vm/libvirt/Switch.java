@@ -16,10 +16,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/// Makes a domain that runs write into new layers.
+/// Switches a running domain to new layers with an external snapshot.
 ///
-/// libvirt adds them to the VM, switches to them and thaws the guest by itself, also where Varve
-/// ends meanwhile. It does not tell how long the guest stood: the pause of an outcome is zero.
+/// libvirt completes the switch and thaws the guest even if Varve is killed meanwhile. It does not
+/// report how long the guest was paused, so the pause in the outcome is zero.
 record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
   private static final int FLAGS =
       LibvirtDomain.SNAPSHOT_NO_METADATA
@@ -41,16 +41,17 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       domain.calls().snapshot(SnapshotXml.of(running, layers, order.memory()), flags());
     } catch (LibvirtException e) {
       requireSwitched(running, e);
-      troubles.add(goOn(before, e));
+      troubles.add(resumeAfter(before, e));
     }
     try {
       stored.follow(layers, running, settings);
     } catch (LibvirtException e) {
       troubles.add(
-          "The stored definition of '%s' names layers that may be merged away: %s."
-              .formatted(domain.name(), e.getMessage()));
+          ("The stored definition of '%s' could not be updated: %s. Before its next start, run:"
+                  + " varve doctor %s --fix")
+              .formatted(domain.name(), e.getMessage(), layers.getFirst().pool()));
     }
-    // libvirt deletes the memory where it meets an error after the switch.
+    // libvirt deletes the memory file if an error follows the switch.
     boolean memory = order.memory() != null && Files.exists(order.memory());
     return new SwitchOutcome(frozen, memory, Duration.ZERO, troubles);
   }
@@ -63,29 +64,27 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
 
   private void requirePossible(VmState state) throws VmException {
     if (state == VmState.OFF) {
-      throw new VmException(
-          "'" + domain.name() + "' does not run", "Try again: its disks are free.");
+      throw new VmException("'" + domain.name() + "' is not running", "Retry the command.");
     }
     if (order.quiesce()) {
       requireRunning(domain, state);
     }
     if (order.quiesce() && order.memory() != null) {
       throw new VmException(
-          "libvirt does not keep the memory of a guest that is frozen",
-          "Ask for one of the two: with its memory, a guest goes on where it was.");
+          "libvirt cannot save the memory of a frozen guest", "Use either --memory or --quiesce.");
     }
   }
 
   static void requireRunning(Domain domain, VmState state) throws VmException {
     if (state != VmState.RUNNING) {
-      // Its agent would carry out the order later, and nobody would thaw the guest.
+      // The agent would freeze the guest after it resumes, and nothing would thaw it.
       throw new VmException(
           "'" + domain.name() + "' is paused: its guest cannot freeze its file systems",
-          "Resume it, or do not ask the guest to freeze.");
+          "Resume it, or omit --quiesce.");
     }
   }
 
-  /// A layer that is handed over twice becomes its own base.
+  /// A layer that is passed to libvirt twice becomes its own backing file.
   private void requireUnused(Definition running, NewLayer layer) throws VmException {
     String device = layer.disk().device();
     if (running.disks().stream().anyMatch(disk -> disk.chain().contains(layer.file()))) {
@@ -100,20 +99,21 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
                   domain.name(),
                   layer.disk().file(),
                   file.map(Path::toString).orElse("none")),
-          "Try again: another program has changed the disk.");
+          "Another program has changed the disk. Retry the command.");
     }
   }
 
-  /// libvirt returns an error also where it switched all disks and only what comes after failed.
+  /// libvirt also returns an error if it switched all disks and a later step failed.
   private void requireSwitched(Definition running, LibvirtException e) throws VmException {
     Definition now;
     try {
       if (domain.state() == VmState.OFF) {
-        throw new NoAnswerException("'" + domain.name() + "' ended: " + e.getMessage(), e);
+        throw new NoAnswerException("'" + domain.name() + "' stopped: " + e.getMessage(), e);
       }
       now = domain.now();
-    } catch (LibvirtException _) {
-      throw new NoAnswerException("libvirt does not answer any more: " + e.getMessage(), e);
+    } catch (LibvirtException second) {
+      e.addSuppressed(second);
+      throw new NoAnswerException("libvirt stopped responding: " + e.getMessage(), e);
     }
     for (NewLayer layer : layers) {
       Optional<Path> file = now.disk(layer.disk().device()).flatMap(DefinedDisk::file);
@@ -126,8 +126,8 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     }
   }
 
-  /// Lets the guest run as it did, and returns what to tell of it.
-  private String goOn(VmState before, LibvirtException e) {
+  /// Resumes and thaws the guest, and returns the warning for the user.
+  private String resumeAfter(VmState before, LibvirtException e) {
     try {
       if (before == VmState.RUNNING && domain.state() == VmState.PAUSED) {
         domain.calls().resume();
@@ -135,9 +135,10 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       if (order.quiesce()) {
         domain.calls().thaw();
       }
-      return "libvirt met an error after the switch: " + e.getMessage() + ".";
+      return "libvirt reported an error after the snapshot: " + e.getMessage() + ".";
     } catch (LibvirtException again) {
-      return "The guest does not go on: " + again.getMessage() + ". See virsh resume, domfsthaw.";
+      return "libvirt reported an error after the snapshot (%s), and the guest could not be resumed: %s. Use virsh resume and virsh domfsthaw."
+          .formatted(e.getMessage(), again.getMessage());
     }
   }
 }

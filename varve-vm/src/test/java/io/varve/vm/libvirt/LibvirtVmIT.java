@@ -213,7 +213,7 @@ class LibvirtVmIT {
           layers.getFirst().file(), PosixFilePermissions.fromString("---------"));
       assertThatThrownBy(() -> vm.restartOn(layers))
           .isExactlyInstanceOf(VmException.class)
-          .hasMessageContaining("again with the disks it had");
+          .hasMessageContaining("restarted on its previous ones");
       assertThat(vm.state()).isEqualTo(VmState.RUNNING);
       assertThat(vm.disks()).isEqualTo(disks);
 
@@ -253,7 +253,7 @@ class LibvirtVmIT {
       List<VmDisk> disks = vm.disks();
       List<NewLayer> layers = overlays(disks);
       assertThatThrownBy(() -> vm.switchTo(layers, SwitchOrder.PLAIN))
-          .hasMessageContaining("does not run");
+          .hasMessageContaining("is not running");
       vm.moved(layers);
       assertThat(files(vm.disks())).containsExactly(files(layers));
     }

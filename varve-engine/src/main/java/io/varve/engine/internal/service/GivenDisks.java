@@ -22,7 +22,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/// Tells VMs of disks that the server has for them.
+/// Adds the server's exports to VMs and removes them again.
 final class GivenDisks {
   private static final String LIBVIRT = "libvirt:";
 
@@ -33,6 +33,21 @@ final class GivenDisks {
   }
 
   DiskHost.Defined define(String vm, DiskAddress disk, Path socket, boolean served)
+      throws IOException {
+    DiskHost.Defined defined = change(vm, disk, socket, served);
+    // Record now how the VM is reached: the server may be stopped before the next command.
+    VmBook.Entry entry = parts.runners().book().find(vm).orElse(null);
+    if (entry != null && !defined.running()) {
+      if (!served || !entry.address().equals(entry.guestAddress())) {
+        new ServedGuests(parts).asDefined(entry);
+      } else {
+        new VmDisks(parts).followToServer(vm);
+      }
+    }
+    return defined;
+  }
+
+  private DiskHost.Defined change(String vm, DiskAddress disk, Path socket, boolean served)
       throws IOException {
     try (Runner runner = connect(vm)) {
       StoredVm stored = runner.vm().stored();
@@ -49,12 +64,11 @@ final class GivenDisks {
   private static RefusedException undefined(String vm, boolean served) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
-        "no program keeps a definition of VM '" + vm + "'",
+        "VM '" + vm + "' has no stored definition",
         served
-            ? "With --live its guest gets the disk now. For the VM's next start, paste what is"
+            ? "Add --live to hot-plug the disk. For the VM's next start, use the options that are"
                 + " printed without --vm."
-            : "With --live its guest lets go of the disk. For the VM's next start, name the disk's"
-                + " file.");
+            : "Add --live to unplug the disk. For the VM's next start, name the disk's file.");
   }
 
   /// True if the VM has the disk's file open.
@@ -67,7 +81,7 @@ final class GivenDisks {
     return false;
   }
 
-  /// The definition comes first: a guest never has what its next start lacks.
+  /// Changes the definition first, so that a guest never has a disk that its next start lacks.
   DiskHost.Given give(String vm, DiskAddress disk, Path socket) throws IOException {
     try (Runner runner = connect(vm)) {
       GivenDisk given = given(disk, socket);
@@ -93,7 +107,7 @@ final class GivenDisks {
     }
   }
 
-  /// The guest comes first: where it keeps the disk, nothing was changed.
+  /// Unplugs first, so that nothing changes if the guest keeps the disk.
   DiskHost.Taken take(String vm, DiskAddress disk, Path socket) throws IOException {
     try (Runner runner = connect(vm)) {
       GivenDisk given = given(disk, socket);
@@ -123,9 +137,9 @@ final class GivenDisks {
     try {
       return Runners.connect(new VmBook.Entry(vm, LIBVIRT + vm));
     } catch (VmException e) {
-      String cure = "Name a VM of that list, or a domain of libvirt.";
+      String cure = "Name a VM in that list, or a libvirt domain.";
       throw new VmException(
-          "'%s' is no VM of 'varve vm list'; %s".formatted(vm, e.getMessage()),
+          "'%s' is not in 'varve vm list'; %s".formatted(vm, e.getMessage()),
           e instanceof VmGoneException ? cure : (cure + " " + e.cure()).strip(),
           e);
     }

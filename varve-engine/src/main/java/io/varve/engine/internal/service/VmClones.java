@@ -7,6 +7,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.DiskRow;
@@ -22,12 +23,17 @@ import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.CloneOutcome;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.NonFileDisk;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
@@ -43,10 +49,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Makes VMs from a state of a VM: 1. clones of its disks; 2. copies of its UEFI variables; 3. its
-/// definition, under another name; 4. Varve's note. What fails takes back what was made before it.
+/// Clones VMs from a VM snapshot: the disks, the UEFI variables, the definition and Varve's record,
+/// in this order. A failure rolls back the earlier steps.
 final class VmClones {
   private static final String FIRMWARE = "uefi-vars";
 
@@ -68,14 +75,16 @@ final class VmClones {
 
   /// The VM that is cloned.
   ///
-  /// @param devices its disks in pools that it can write, by device
-  /// @param inPools its disks in pools, with those that it only reads: its states are of all these
-  /// @param left devices in no pool that it can write
+  /// @param devices its writable disks in pools, by device
+  /// @param inPools its disks in pools, including read-only ones; its snapshots cover all of them
+  /// @param left its other writable devices
+  /// @param served true if `devices` come from the server
   private record Original(
       VmBook.Entry entry,
       Map<String, Resolver.Found> devices,
       List<Resolver.Found> inPools,
-      Set<String> left) {
+      Set<String> left,
+      boolean served) {
     List<Resolver.Found> disks() {
       return List.copyOf(devices.values());
     }
@@ -84,46 +93,61 @@ final class VmClones {
   List<VmCloneOutcome> make(String vm, @Nullable String snapshot, List<String> names, boolean full)
       throws IOException {
     disks.settle(vm);
-    Original original = original(parts.runners().book().require(vm));
+    Original original = original(vm);
     requireFree(names);
     for (Resolver.Found disk : original.disks()) {
       Policy.require(parts.context(), disk.site(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
       names.forEach(name -> Names.check("disk", diskName(vm, disk.disk().name(), name)));
     }
+    // Refuses a definition that cannot be cloned before anything is created.
+    changes(original, new VmCopy(names.getFirst(), Map.of(), original.left, List.of()));
     if (snapshot != null) {
       requireState(original, snapshot);
-      return make(original, snapshot, names, full);
+      return make(original, snapshot, names, full, new Undo());
     }
     String taken = freeName(original, names.getFirst());
     vms.snapshot(vm, taken, VmSnapshotSpec.PLAIN);
-    boolean needed = false;
+    Undo undo = new Undo();
+    undo.add("snapshot " + vm + "@" + taken, () -> deleteSnapshot(vm, taken));
+    List<VmCloneOutcome> made = make(original, taken, names, full, undo);
     try {
-      List<VmCloneOutcome> made = make(original, taken, names, full);
-      needed = !full;
-      return made;
-    } finally {
-      if (!needed) {
-        drop(vm, taken);
+      if (full) {
+        deleteSnapshot(vm, taken);
       }
+      return made;
+    } catch (VarveException e) {
+      String warning =
+          "The temporary snapshot %s@%s could not be deleted: %s.".formatted(vm, taken, e.reason());
+      return made.stream().map(clone -> withWarning(clone, warning)).toList();
     }
   }
 
-  private void drop(String vm, String taken) {
-    try {
-      Set<UUID> jobs = new HashSet<>();
-      vms.delete(vm, taken, Duration.ZERO).values().forEach(gone -> jobs.addAll(gone.jobs()));
-      Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
-    } catch (VarveException _) {
-      // The clones are whole, or their failure is told; the snapshot can be deleted as any other.
-    }
+  private static VmCloneOutcome withWarning(VmCloneOutcome clone, String warning) {
+    return new VmCloneOutcome(
+        clone.name(),
+        clone.address(),
+        clone.disks(),
+        clone.files(),
+        clone.left(),
+        clone.changes(),
+        clone.served(),
+        Stream.concat(clone.warnings().stream(), Stream.of(warning)).toList());
   }
 
-  private Original original(VmBook.Entry entry) throws IOException {
+  private void deleteSnapshot(String vm, String taken) {
+    Set<UUID> jobs = new HashSet<>();
+    vms.delete(vm, taken, Duration.ZERO).values().forEach(gone -> jobs.addAll(gone.jobs()));
+    Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
+  }
+
+  private Original original(String name) throws IOException {
     Map<String, Resolver.Found> devices = new LinkedHashMap<>();
     List<Resolver.Found> inPools = new ArrayList<>();
     Set<String> left = new LinkedHashSet<>();
-    try (Runner runner = parts.runners().connect(entry.name())) {
-      for (VmDisk disk : runner.vm().disks()) {
+    boolean served = false;
+    try (Runner runner = parts.runners().connectGuest(name)) {
+      RunningVm vm = runner.vm();
+      for (VmDisk disk : ServedFiles.withLocal(parts, vm)) {
         Resolver.Found found = disks.disk(disk);
         if (found != null) {
           inPools.add(found);
@@ -131,29 +155,41 @@ final class VmClones {
         if (disk.writable() && found != null) {
           devices.put(disk.device(), found);
         } else if (disk.writable()) {
+          disks.requireOutside(name, disk);
           left.add(disk.device());
         }
       }
+      for (ServedDisk disk : vm.served()) {
+        if (devices.containsKey(disk.device())) {
+          served = true;
+        } else if (disk.writable()) {
+          left.add(disk.device());
+        }
+      }
+      vm.nonFileDisks().stream()
+          .filter(NonFileDisk::writable)
+          .forEach(disk -> left.add(disk.device()));
     } catch (VmGoneException _) {
-      inPools.addAll(disks.lastSeen(entry));
+      // Plain QEMU that is off. This fails if one of its disks has been deleted or renamed.
+      inPools.addAll(disks.found(disks.of(name)));
       inPools.forEach(disk -> devices.put(disk.address(), disk));
     }
     if (devices.isEmpty()) {
-      throw VmDisks.noneInPools(entry.name(), List.of());
+      throw VmDisks.noneInPools(name, List.of());
     }
-    return new Original(entry, devices, inPools, left);
+    return new Original(parts.runners().book().require(name), devices, inPools, left, served);
   }
 
   private void requireFree(List<String> names) throws IOException {
     if (names.isEmpty()) {
       throw new InvalidRequestException(
-          ProblemCode.INVALID_REQUEST, "no name for the new VM", "Give at least one.");
+          ProblemCode.INVALID_REQUEST, "the clone has no name", "Give at least one name.");
     }
     for (String name : names) {
       Names.check("VM", name);
       if (parts.runners().book().all().stream().anyMatch(entry -> entry.name().equals(name))) {
         throw new AlreadyExistsException(
-            ProblemCode.VM_EXISTS, "a VM '" + name + "' is known already", "Choose another name.");
+            ProblemCode.VM_EXISTS, "VM '" + name + "' already exists", "Choose another name.");
       }
     }
   }
@@ -165,7 +201,7 @@ final class VmClones {
             ProblemCode.SNAPSHOT_NOT_FOUND,
             "disk '%s' of VM '%s' has no snapshot '%s'"
                 .formatted(disk.address(), original.entry.name(), snapshot),
-            "List the states that all its disks have: varve vm show " + original.entry.name());
+            "List its snapshots: varve vm show " + original.entry.name());
       }
     }
   }
@@ -179,7 +215,7 @@ final class VmClones {
         clone, parts.context().config().clock().instant(), taken::contains);
   }
 
-  /// The disk `shop-logs` of the VM `shop` becomes `test-logs` of `test`; others are put behind.
+  /// The disk `shop-logs` of the VM `shop` becomes `test-logs` of `test`; other names get a prefix.
   static String diskName(String vm, String disk, String clone) {
     return disk.equals(vm) || disk.startsWith(vm + "-")
         ? clone + disk.substring(vm.length())
@@ -187,14 +223,14 @@ final class VmClones {
   }
 
   private List<VmCloneOutcome> make(
-      Original original, String snapshot, List<String> names, boolean full) throws IOException {
-    KeptState state = states.state(original.inPools, snapshot).orElse(null);
-    List<List<Firmware>> firmware = new ArrayList<>();
-    for (String name : names) {
-      firmware.add(firmware(original, name, state));
-    }
-    Undo undo = new Undo();
+      Original original, String snapshot, List<String> names, boolean full, Undo undo)
+      throws IOException {
     try {
+      KeptState state = states.state(original.inPools, snapshot).orElse(null);
+      List<List<Firmware>> firmware = new ArrayList<>();
+      for (String name : names) {
+        firmware.add(firmware(original, name, state));
+      }
       Map<String, List<CloneOutcome>> made = new LinkedHashMap<>();
       for (Map.Entry<String, Resolver.Found> disk : original.devices.entrySet()) {
         made.put(disk.getKey(), disks(original, disk.getValue(), snapshot, names, full, undo));
@@ -206,20 +242,32 @@ final class VmClones {
           own.put(disk.getKey(), disk.getValue().get(i));
         }
         List<VmFile> files = copy(firmware.get(i), undo);
-        String address = define(original, names.get(i), own, files, undo);
+        Map<String, Path> opens = new LinkedHashMap<>();
+        own.forEach((device, clone) -> opens.put(device, clone.disk().file()));
+        VmCopy copy = new VmCopy(names.get(i), opens, original.left, files);
+        List<VmCloneChange> changes = changes(original, copy);
         vms.add(
             new VmCloneOutcome(
                 names.get(i),
-                address,
+                define(original, copy, own, undo),
                 List.copyOf(own.values()),
                 files.stream().map(VmFile::file).toList(),
-                List.copyOf(original.left)));
+                List.copyOf(original.left),
+                changes,
+                original.served,
+                files.isEmpty() && hasFirmware(state)
+                    ? List.of("The UEFI variables were not copied: their location is unknown.")
+                    : List.of()));
       }
       return vms;
     } catch (IOException | RuntimeException e) {
-      undo.run();
+      undo.run(e);
       throw e;
     }
+  }
+
+  private static boolean hasFirmware(@Nullable KeptState state) throws IOException {
+    return state != null && state.files().stream().anyMatch(file -> file.name().equals(FIRMWARE));
   }
 
   /// Clones of one disk, one for each new VM.
@@ -246,7 +294,7 @@ final class VmClones {
       made.addAll(clones.fast(source, own));
       made.forEach(undo::disk);
     }
-    // The program that runs the original runs the clones, as the same user.
+    // QEMU runs the clones as the same user as the original.
     DiskRow now = parts.context().read(tx -> tx.disk(disk.disk().id())).orElseThrow();
     Ownership owner = Ownership.of(disk.site().file(Layers.active(parts.context(), now)));
     for (CloneOutcome clone : made) {
@@ -257,12 +305,12 @@ final class VmClones {
 
   /// UEFI variables for a clone.
   ///
-  /// @param kept the copy that the state has
+  /// @param kept the copy in the snapshot
   /// @param original the file of the VM that is cloned
   /// @param own the file of the clone
   private record Firmware(Path kept, Path original, Path own) {}
 
-  /// The UEFI variables of the state; a TPM's state belongs to one VM alone.
+  /// The UEFI variables in the snapshot. TPM state identifies one VM and is never copied.
   ///
   /// @throws AlreadyExistsException if a file of the clone is there, as after `vm delete`, which
   ///   leaves UEFI variables to the program that runs the VM
@@ -306,46 +354,58 @@ final class VmClones {
     return files;
   }
 
-  /// Returns the address of the new VM; null where no program keeps a definition.
+  /// Returns the address of the new VM; null if it has no stored definition.
   private @Nullable String define(
-      Original original,
-      String name,
-      Map<String, CloneOutcome> disks,
-      List<VmFile> files,
-      Undo undo)
+      Original original, VmCopy copy, Map<String, CloneOutcome> disks, Undo undo)
       throws IOException {
-    Map<String, Path> opens = new LinkedHashMap<>();
-    disks.forEach((device, made) -> opens.put(device, made.disk().file()));
-    boolean defined = isDefined(original, new VmCopy(name, opens, original.left, files));
+    String name = copy.name();
     String address;
     try {
-      address = Runners.addressBeside(original.entry.address(), name);
+      address = Runners.addressBeside(original.entry.guestAddress(), name);
     } catch (UnsupportedOperationException _) {
-      // Nothing tells where the user will start it.
+      // The driver cannot predict the address; the output asks the user to add the clone.
       return null;
     }
+    boolean defined =
+        withDefinition(
+            original,
+            false,
+            stored -> {
+              stored.copy(copy);
+              return true;
+            });
     VmBook book = parts.runners().book();
     if (defined) {
-      undo.vm(address);
+      undo.add("the definition " + address, () -> Runners.deleteDefinition(address));
       book.add(new VmBook.Entry(name, address));
     } else {
-      book.expect(new VmBook.Entry(name, address), files);
+      book.expect(new VmBook.Entry(name, address), copy.files());
     }
-    undo.note(name);
+    undo.add("the record of VM " + name, () -> book.remove(name));
     book.saw(name, disks.values().stream().map(made -> made.disk().address()).toList());
+    if (defined) {
+      // Connecting records its UUID, which identifies it after a rename.
+      parts.runners().connect(name).close();
+    }
     return defined ? address : null;
   }
 
-  /// Stores a definition; false where no program keeps any.
-  private boolean isDefined(Original original, VmCopy copy) throws IOException {
-    try (Runner runner = parts.runners().connect(original.entry.name())) {
+  private List<VmCloneChange> changes(Original original, VmCopy copy) throws IOException {
+    return withDefinition(original, List.of(), stored -> stored.previewCopy(copy));
+  }
+
+  private interface DefinitionCall<T> {
+    T run(StoredVm stored) throws VmException;
+  }
+
+  /// @param none the result for plain QEMU and for transient domains
+  private <T> T withDefinition(Original original, T none, DefinitionCall<T> call)
+      throws IOException {
+    try (Runner runner = parts.runners().connectGuest(original.entry.name())) {
       StoredVm stored = runner.vm().stored();
-      if (stored != null) {
-        stored.copy(copy);
-      }
-      return stored != null;
+      return stored == null ? none : call.run(stored);
     } catch (VmGoneException _) {
-      return false;
+      return none;
     }
   }
 
@@ -353,34 +413,41 @@ final class VmClones {
     void run() throws IOException;
   }
 
-  /// Takes back what was made, the last first.
+  /// Rolls back in reverse order.
   private final class Undo {
-    private final List<Step> steps = new ArrayList<>();
+    private final List<Map.Entry<String, Step>> steps = new ArrayList<>();
+
+    /// @param what remains if the step fails
+    void add(String what, Step step) {
+      steps.add(Map.entry(what, step));
+    }
 
     void disk(CloneOutcome made) {
       DiskAddress disk = DiskAddress.parse(made.disk().address());
-      steps.add(() -> ofDisks.delete(disk, true, Duration.ZERO));
+      add("disk " + disk, () -> ofDisks.delete(disk, true, Duration.ZERO));
     }
 
     void file(Path file) {
-      steps.add(() -> Files.deleteIfExists(file));
+      add(file.toString(), () -> Files.deleteIfExists(file));
     }
 
-    void vm(String address) {
-      steps.add(() -> Runners.deleteDefinition(address));
-    }
-
-    void note(String name) {
-      steps.add(() -> parts.runners().book().remove(name));
-    }
-
-    void run() {
-      for (Step step : steps.reversed()) {
+    /// @throws StoreException if something remains
+    void run(Exception cause) {
+      List<String> remains = new ArrayList<>();
+      for (Map.Entry<String, Step> step : steps.reversed()) {
         try {
-          step.run();
-        } catch (IOException | VarveException _) {
-          // The reason of the failure is told; what stays can be deleted by its name.
+          step.getValue().run();
+        } catch (IOException | VarveException e) {
+          remains.add(step.getKey() + " (" + Problems.of(e).reason() + ")");
         }
+      }
+      if (!remains.isEmpty()) {
+        VarveException problem = Problems.of(cause);
+        throw new StoreException(
+            problem.code(),
+            problem.reason() + "; the rollback left " + String.join(", ", remains),
+            (problem.cure() + " Delete what was left before you retry.").strip(),
+            cause);
       }
     }
   }

@@ -166,6 +166,7 @@ final class VmDeletes {
     List<Resolver.Found> own = ofVmAtRest(entry);
     for (Resolver.Found disk : own) {
       requireUnused(vm, disk);
+      requireNotShared(vm, disk);
       ofDisks.requireDeletable(disk, true);
       ofDisks.requireGrace(disk, spec.grace());
     }
@@ -193,7 +194,7 @@ final class VmDeletes {
 
   /// @param now false only looks whether it can be
   private void undefine(String vm, boolean now) throws IOException {
-    try (Runner runner = parts.runners().connect(vm)) {
+    try (Runner runner = parts.runners().connectGuest(vm)) {
       StoredVm stored = runner.vm().stored();
       if (stored == null) {
         throw noDefinition(vm);
@@ -218,7 +219,7 @@ final class VmDeletes {
   /// The disks that it writes to while it runs, as far as they are in pools.
   private List<Resolver.Found> ofVmAtRest(VmBook.Entry entry) throws IOException {
     List<Resolver.Found> own = new ArrayList<>();
-    try (Runner runner = parts.runners().connect(entry.name())) {
+    try (Runner runner = parts.runners().connectGuest(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
         throw new RefusedException(
             ProblemCode.VM_RUNS, "VM '" + entry.name() + "' runs", "Shut it down first.");
@@ -227,7 +228,7 @@ final class VmDeletes {
       if (saved != null) {
         throw Definitions.refusal(entry.name(), saved, "the contents of its disks");
       }
-      for (VmDisk disk : runner.vm().disks()) {
+      for (VmDisk disk : ServedFiles.withLocal(parts, runner.vm())) {
         Resolver.Found found = disk.writable() ? disks.disk(disk) : null;
         if (found != null) {
           own.add(found);
@@ -238,6 +239,34 @@ final class VmDeletes {
       return own;
     } catch (VmGoneException _) {
       return disks.lastSeen(entry);
+    }
+  }
+
+  /// A clone that an earlier version defined may have a disk of its original.
+  private void requireNotShared(String vm, Resolver.Found disk) throws IOException {
+    VmBook book = parts.runners().book();
+    for (VmBook.Entry other : book.all()) {
+      if (!other.name().equals(vm) && book.had(other, disk.disk().id()) && has(other, disk)) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "disk '%s' is also a disk of VM '%s'".formatted(disk.address(), other.name()),
+            "Remove the disk from one of the two VMs with virsh edit, then retry.");
+      }
+    }
+  }
+
+  private boolean has(VmBook.Entry vm, Resolver.Found disk) throws IOException {
+    try (Runner runner = parts.runners().connectGuest(vm.name())) {
+      for (VmDisk each : ServedFiles.withLocal(parts, runner.vm())) {
+        Resolver.Found found = disks.disk(each);
+        if (found != null && found.disk().id().equals(disk.disk().id())) {
+          return true;
+        }
+      }
+      return false;
+    } catch (VmGoneException _) {
+      // Without a definition or a process, it has no disks.
+      return false;
     }
   }
 

@@ -95,6 +95,19 @@ record VmInventory(
     }
   }
 
+  /// The same VM with [ServedFiles#of] among its local disks.
+  VmInventory withServedAsLocal(Parts parts, Runner guest) throws IOException {
+    List<Local> all = new ArrayList<>(local);
+    List<ServedDisk> otherServed = new ArrayList<>(served);
+    List<ExcludedDisk> otherRemote = new ArrayList<>(remote);
+    for (VmDisk disk : ServedFiles.of(parts, guest.vm())) {
+      all.add(new Local(disk, new OwnFiles(parts.context()).disk(disk.file())));
+      otherServed.removeIf(each -> each.device().equals(disk.device()));
+      otherRemote.removeIf(each -> each.device().equals(disk.device()));
+    }
+    return new VmInventory(state, saved, all, otherServed, otherRemote);
+  }
+
   List<Resolver.Found> inPools() {
     return local.stream().map(Local::found).filter(Objects::nonNull).toList();
   }

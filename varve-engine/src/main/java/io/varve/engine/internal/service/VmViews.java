@@ -12,15 +12,14 @@ import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 
 /// Makes views of VMs. One that cannot be reached has a view all the same.
 final class VmViews {
@@ -36,53 +35,37 @@ final class VmViews {
 
   VmView view(VmBook.Entry known) throws IOException {
     String name = known.name();
-    VmView view;
-    try (Runner runner = parts.runners().connect(name)) {
+    try (Runner runner = parts.runners().connectGuest(name)) {
       VmInventory inventory = VmInventory.of(parts, runner);
       // Connecting records the new address of a renamed VM.
       VmBook.Entry entry = parts.runners().book().require(name);
-      if (entry.hasDefinition() && entry.address().equals(entry.guestAddress())) {
+      boolean throughServer = !entry.address().equals(entry.guestAddress());
+      if (entry.hasDefinition() && !throughServer) {
         inventory.record(parts, name);
       }
-      view =
-          new VmView(
-              name,
-              entry.address(),
-              inventory.saved() == null
-                  ? VmStatus.valueOf(inventory.state().name())
-                  : VmStatus.SAVED,
-              runner.vm().program(),
-              inventory.local().stream().map(VmViews::view).toList(),
-              snapshots.of(inventory.inPools()),
-              Call.unfinished(name),
-              Call.cure(name),
-              inventory.excluded());
+      VmInventory all = inventory.withServedAsLocal(parts, runner);
+      return new VmView(
+          name,
+          entry.address(),
+          all.saved() == null ? VmStatus.valueOf(all.state().name()) : VmStatus.SAVED,
+          throughServer && all.state() != VmState.OFF ? "varve serve" : runner.vm().program(),
+          all.local().stream().map(VmViews::view).toList(),
+          snapshots.of(all.inPools()),
+          Call.unfinished(name),
+          Call.cure(name),
+          all.excluded());
     } catch (IOException | RuntimeException e) {
-      view =
-          unreachable(
-              parts.runners().book().find(name).orElse(known),
-              Problems.of(e),
-              e instanceof VmGoneException);
+      return unreachable(
+          parts.runners().book().find(name).orElse(known),
+          Problems.of(e),
+          e instanceof VmGoneException);
     }
-    return view.status() == VmStatus.UNREACHABLE ? view : withGuest(view, known);
   }
 
   private static VmDiskView view(VmInventory.Local disk) {
     Resolver.Found found = disk.found();
     return new VmDiskView(
         disk.device().device(), disk.device().file(), found == null ? null : found.address());
-  }
-
-  private VmView withGuest(VmView view, VmBook.Entry entry) throws IOException {
-    try {
-      VmInventory.BesideServer guest = VmInventory.besideServer(parts, entry);
-      VmView all =
-          view.withExcluded(
-              Stream.concat(view.excluded().stream(), guest.excluded().stream()).toList());
-      return guest.saved() == null ? all : all.withStatus(VmStatus.SAVED);
-    } catch (VmException e) {
-      return view.withProblem("its other disks are unknown: " + e.getMessage());
-    }
   }
 
   /// @param gone nothing listens at its address: it is off, unless a program has one of its disks

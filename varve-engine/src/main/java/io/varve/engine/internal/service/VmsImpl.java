@@ -29,6 +29,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -416,6 +417,11 @@ final class VmsImpl implements Vms {
               });
       return view(runners().book().require(name));
     });
+  }
+
+  @Override
+  public List<VmLayerCount> layerCounts() {
+    return Problems.guard(() -> VmLayerCounts.all(parts));
   }
 
   @Override

@@ -35,17 +35,28 @@ public record LiveDisk(Resolver.Found found, VmDisk open) {
                 "Look at the VM, then try again: varve vm show " + runner.name() + "."));
   }
 
-  /// Refuses one more layer where the VM could not open them all.
-  void requireShallow(Context context, Runner runner) {
-    if (runner.vm().mostLayers() == Integer.MAX_VALUE) {
+  /// Refuses one more layer if the VM's hypervisor could not open it.
+  void requireShallow(Context context, Runner runner) throws IOException {
+    int most = runner.vm().mostLayers();
+    if (most == Integer.MAX_VALUE) {
       return;
     }
     LayerRow active = Layers.active(context, found.disk());
     int depth = context.read(tx -> Layers.chain(tx, active)).size();
-    if (depth >= runner.vm().mostLayers()) {
+    int counted = runner.vm().countedLayers(open);
+    if (counted >= most) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "disk '%s' has %d layers, and the QEMU of its VM ends when it opens some 900"
+          "libvirt has counted %d layers of disk '%s' since VM '%s' started, and allows no more"
+              .formatted(counted, found.address(), runner.name()),
+          (depth >= most ? "Delete snapshots that are not needed. " : "")
+              + "Shut the VM down and start it again. Disks from varve serve have no such limit:"
+              + " varve attach %s --vm %s".formatted(found.address(), runner.name()));
+    }
+    if (depth >= most) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "disk '%s' has %d layers, which is the limit for its VM"
               .formatted(found.address(), depth),
           "Delete snapshots that are not needed: their layers merge while the VM runs.");
     }

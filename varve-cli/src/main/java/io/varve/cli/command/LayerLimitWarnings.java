@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmLayerCount;
+import io.varve.image.words.ShellWord;
+import java.util.List;
+import java.util.function.Predicate;
+
+/// Warns before a libvirt VM reaches the limit on the layers of a disk.
+final class LayerLimitWarnings {
+  private LayerLimitWarnings() {}
+
+  /// For `upkeep` and `doctor`: disks that have used half of the limit, which leaves an hourly
+  /// schedule four days.
+  static List<String> due(Session session, Predicate<String> pools) {
+    return warnings(session, each -> pools.test(pool(each)) && each.counted() >= each.limit() / 2);
+  }
+
+  /// For `schedule set`: every disk of the schedule that the limit applies to.
+  static List<String> of(Session session, ScheduleSubject subject) {
+    return warnings(
+        session,
+        each ->
+            subject
+                .name()
+                .equals(
+                    switch (subject.kind()) {
+                      case POOL -> pool(each);
+                      case DISK -> each.disk();
+                      case VM -> each.vm();
+                    }));
+  }
+
+  private static List<String> warnings(Session session, Predicate<VmLayerCount> wanted) {
+    return session.varve().vms().layerCounts().stream()
+        .filter(wanted)
+        .map(LayerLimitWarnings::text)
+        .toList();
+  }
+
+  private static String pool(VmLayerCount count) {
+    return count.disk().substring(0, count.disk().indexOf('/'));
+  }
+
+  static String text(VmLayerCount count) {
+    String remedy =
+        count.depth() >= count.limit() / 2
+            ? "Delete snapshots to shorten its %d layers, then shut the VM down and start it."
+                .formatted(count.depth())
+            : "Deleting snapshots does not reset that count; shutting the VM down does.";
+    return """
+    libvirt allows %d more snapshots of %s while VM %s runs (%d of %d layers). %s Disks from \
+    varve serve have no such limit: varve attach %s --vm %s\
+    """
+        .formatted(
+            count.snapshotsLeft(),
+            count.disk(),
+            count.vm(),
+            count.counted(),
+            count.limit(),
+            remedy,
+            ShellWord.of(count.disk()),
+            ShellWord.of(count.vm()));
+  }
+
+  /// Prints to standard error. JSON output has a `warnings` field instead.
+  static void print(Session session, List<String> warnings) {
+    warnings.forEach(warning -> session.note("! " + warning));
+  }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.ffi.libvirt.LibvirtDomain;
+import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.w3c.dom.Element;
+
+/// Which state files of a domain another domain uses too. libvirt deletes them with either domain.
+/// Clones that earlier versions of Varve made can have the TPM state directory of their original.
+///
+/// @param nvram the UEFI variables are shared
+/// @param tpm the TPM state is shared
+record SharedState(boolean nvram, boolean tpm) {
+  static SharedState of(Domain domain) throws LibvirtException {
+    Element own = stored(domain.calls());
+    SharedState shared = new SharedState(false, false);
+    if (nvram(own).isEmpty() && tpm(own).isEmpty()) {
+      return shared;
+    }
+    for (String uuid : domain.connection().domainUuids()) {
+      try (LibvirtDomain each = domain.connection().domainByUuid(uuid)) {
+        shared = shared.or(between(own, stored(each)));
+      } catch (LibvirtException e) {
+        // A domain that was undefined since the listing shares nothing.
+        if (e.code() != LibvirtException.NO_DOMAIN) {
+          throw e;
+        }
+      }
+    }
+    return shared;
+  }
+
+  static SharedState between(Element own, Element other) {
+    if (uuid(own).equals(uuid(other))) {
+      return new SharedState(false, false);
+    }
+    return new SharedState(overlap(nvram(own), nvram(other)), overlap(tpm(own), tpm(other)));
+  }
+
+  private SharedState or(SharedState other) {
+    return new SharedState(nvram || other.nvram, tpm || other.tpm);
+  }
+
+  private static Element stored(LibvirtDomain domain) throws LibvirtException {
+    return Xml.parse(domain.xml(LibvirtDomain.XML_INACTIVE)).getDocumentElement();
+  }
+
+  private static List<String> uuid(Element domain) {
+    return Xml.children(domain, "uuid").stream().map(Element::getTextContent).toList();
+  }
+
+  /// libvirt deletes a TPM directory recursively.
+  private static boolean overlap(Set<Path> own, Set<Path> others) {
+    return others.stream().anyMatch(other -> own.stream().anyMatch(other::startsWith));
+  }
+
+  private static Set<Path> nvram(Element domain) {
+    return paths(
+        Xml.descendants(domain, "os", "nvram").stream()
+            .map(nvram ->
+                Xml.child(nvram, "source")
+                    .map(source -> source.getAttribute("file") + source.getAttribute("dev"))
+                    .orElseGet(nvram::getTextContent)));
+  }
+
+  /// Without a `source`, the state is stored under the UUID of the domain and cannot be shared.
+  private static Set<Path> tpm(Element domain) {
+    return paths(
+        Xml.descendants(domain, "devices", "tpm", "backend").stream()
+            .filter(backend -> backend.getAttribute("type").equals("emulator"))
+            .flatMap(backend -> Xml.children(backend, "source").stream())
+            .map(source -> source.getAttribute("path")));
+  }
+
+  private static Set<Path> paths(Stream<String> names) {
+    return names
+        .filter(name -> !name.isBlank())
+        .map(name -> Path.of(name.strip()).normalize())
+        .collect(Collectors.toSet());
+  }
+}
