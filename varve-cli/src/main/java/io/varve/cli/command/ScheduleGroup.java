@@ -10,11 +10,13 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -87,6 +89,8 @@ final class ScheduleGroup {
         description = "freezes the file systems of a running VM through its guest agent")
     @Nullable Boolean quiesce;
 
+    @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
+
     @Override
     void run(Session session) {
       Schedules schedules = session.varve().schedules();
@@ -131,7 +135,11 @@ final class ScheduleGroup {
                 ? percent(stopAt)
                 : before != null ? before.stopAt() : Schedule.USUAL_STOP;
         boolean frozen = quiesce != null ? quiesce : before != null && before.quiesce();
-        return new Schedule(subject, kept, often, stop, frozen);
+        Duration timeout = freezeTimeout.checked(frozen);
+        if (timeout == null && frozen && before != null) {
+          timeout = before.freezeTimeout();
+        }
+        return new Schedule(subject, kept, often, stop, frozen, timeout);
       } catch (IllegalArgumentException e) {
         throw new UsageException(String.valueOf(e.getMessage()), "see: varve schedule set --help");
       }
@@ -230,7 +238,10 @@ final class ScheduleGroup {
         .with("keep", schedule.keep().toString())
         .with("every", schedule.every().toString())
         .with("stopAtPercent", schedule.stopAt())
-        .with("quiesce", schedule.quiesce());
+        .with("quiesce", schedule.quiesce())
+        .with(
+            "freezeTimeoutSeconds",
+            schedule.freezeTimeout() == null ? null : schedule.freezeTimeout().toSeconds());
   }
 
   private static Shapes.Shape shape(ScheduleView view) {

@@ -88,13 +88,15 @@ final class VmSnapshots {
     @Option(names = "--memory", description = "keeps the guest's memory of the same instant")
     boolean memory;
 
+    @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
+
     @Mixin Remarks.Given remark = new Remarks.Given();
 
     @Override
     void run(Session session) {
       Point point = Point.of(snapshot, name);
       remark.check(session);
-      VmSnapshotSpec spec = new VmSnapshotSpec(quiesce, memory);
+      VmSnapshotSpec spec = new VmSnapshotSpec(quiesce, memory, freezeTimeout.checked(quiesce));
       if (memory) {
         VmStandstill.announced(session, point.vm());
       }

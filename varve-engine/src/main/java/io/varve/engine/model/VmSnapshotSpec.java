@@ -1,13 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
-/// How a VM's snapshot is to be taken.
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// How to take a VM's snapshot.
 ///
-/// @param quiesce the guest's agent flushes and freezes its file systems for the moment
-/// @param memory the guest's memory of the same instant is kept, so that it can go on where it was
-public record VmSnapshotSpec(boolean quiesce, boolean memory) {
-  /// The state of a power cut: all disks of one instant.
+/// @param quiesce the guest agent freezes the file systems during the snapshot
+/// @param memory the guest's memory is saved too, so that it can be resumed
+/// @param freezeTimeout how long the guest may take to freeze. Null for [#DEFAULT_FREEZE_TIMEOUT],
+///   or for libvirt's own setting if libvirt takes the snapshot
+public record VmSnapshotSpec(boolean quiesce, boolean memory, @Nullable Duration freezeTimeout) {
+  /// As long as the guest agent on Windows waits for VSS.
+  public static final Duration DEFAULT_FREEZE_TIMEOUT = Duration.ofSeconds(60);
+
+  /// A crash-consistent snapshot.
   public static final VmSnapshotSpec PLAIN = new VmSnapshotSpec(false, false);
+
+  /// @throws IllegalArgumentException unless the timeout is between one second and one hour
+  public VmSnapshotSpec {
+    requireFreezeTimeout(freezeTimeout);
+  }
+
+  public VmSnapshotSpec(boolean quiesce, boolean memory) {
+    this(quiesce, memory, null);
+  }
+
+  static void requireFreezeTimeout(@Nullable Duration timeout) {
+    if (timeout != null
+        && (timeout.toSeconds() < 1 || timeout.compareTo(Duration.ofHours(1)) > 0)) {
+      throw new IllegalArgumentException("the freeze timeout is out of range: use 1s to 1h");
+    }
+  }
 
   /// What is to be reached.
   public Consistency asked() {

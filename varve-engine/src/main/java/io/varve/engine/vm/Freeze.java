@@ -3,18 +3,28 @@ package io.varve.engine.vm;
 
 import java.time.Duration;
 
-/// The file systems of a guest, flushed and frozen while another program switches its disks.
+/// A guest's file systems, frozen while another program switches its disks.
 ///
-/// Each call ends within seconds, also where the guest waits for a disk. One thread at a time.
+/// Every call has a time limit, even if the guest is waiting for a disk. Not thread-safe.
 public interface Freeze {
   /// Freezes them and returns how many there are.
   ///
-  /// @throws VmException if the guest refuses or is late; it may freeze them all the same
+  /// @throws VmException if the guest refuses or times out; it may still freeze them later
   int begin() throws VmException;
+
+  /// As [#begin()], with a time limit other than the default.
+  default int begin(Duration timeout) throws VmException {
+    return begin();
+  }
 
   /// How long the disks may still take to switch.
   Duration left();
 
   /// Thaws them. False if the guest has not confirmed that.
   boolean end();
+
+  /// True if [#end] found that the freeze had not held. Windows ends a freeze after ten seconds.
+  default boolean hasLapsed() {
+    return false;
+  }
 }

@@ -16,6 +16,12 @@ public interface InsideSnapshots {
   /// @param quiesce the guest's agent flushes and freezes its file systems for the moment
   SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException;
 
+  /// As above, with the freeze and its timeout as in `order`, which has no memory file.
+  default SwitchOutcome take(List<VmDisk> disks, String name, SwitchOrder order)
+      throws VmException {
+    return take(disks, name, order.quiesce());
+  }
+
   /// As [#take], with the guest's memory, which goes into the first disk's image.
   SwitchOutcome takeWithMemory(List<VmDisk> disks, String name) throws VmException;
 

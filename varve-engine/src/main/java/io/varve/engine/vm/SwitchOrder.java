@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import io.varve.engine.model.VmSnapshotSpec;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// How a VM is to switch to new layers.
@@ -9,6 +11,17 @@ import org.jspecify.annotations.Nullable;
 /// @param quiesce the guest's agent flushes and freezes its file systems for the moment
 /// @param memory where the memory of the same instant goes, a file that does not exist; null for
 ///   none
-public record SwitchOrder(boolean quiesce, @Nullable Path memory) {
+/// @param freezeTimeout see [VmSnapshotSpec#freezeTimeout()]
+public record SwitchOrder(
+    boolean quiesce, @Nullable Path memory, @Nullable Duration freezeTimeout) {
   public static final SwitchOrder PLAIN = new SwitchOrder(false, null);
+
+  public SwitchOrder(boolean quiesce, @Nullable Path memory) {
+    this(quiesce, memory, null);
+  }
+
+  /// The timeout for [Freeze#begin(Duration)].
+  public Duration freezeTimeoutOrDefault() {
+    return freezeTimeout == null ? VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT : freezeTimeout;
+  }
 }

@@ -74,6 +74,23 @@ class ScheduleVmTest {
   }
 
   @Test
+  void theFreezeTimeoutReachesTheVm() {
+    varve.ok("vm", "snapshot", "shop@one", "--quiesce");
+    assertThat(vm.lastOrder().freezeTimeoutOrDefault()).hasSeconds(60);
+    varve.ok("vm", "snapshot", "shop@two", "--quiesce", "--freeze-timeout", "5s");
+    assertThat(vm.lastOrder().freezeTimeout()).hasSeconds(5);
+    assertThat(varve.run("vm", "snapshot", "shop@x", "--freeze-timeout", "5s").err())
+        .contains("requires --quiesce");
+    assertThat(varve.run("vm", "snapshot", "shop@x", "--quiesce", "--freeze-timeout", "2h").err())
+        .contains("1s to 1h");
+
+    varve.ok("schedule", "set", "vm:shop", "--keep", "2h", "--quiesce", "--freeze-timeout", "3min");
+    varve.ok("schedule", "set", "vm:shop", "--keep", "3h");
+    hour();
+    assertThat(vm.lastOrder().freezeTimeout()).hasMinutes(3);
+  }
+
+  @Test
   void aDiskAndItsVmOfOneNameAreOneThing() throws IOException {
     TestVm other = new TestVm("other", file("other"));
     try {

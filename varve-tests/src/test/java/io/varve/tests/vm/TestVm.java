@@ -32,6 +32,7 @@ public final class TestVm implements RunningVm {
 
   private final String name;
   private final Map<String, Chain> disks = new TreeMap<>();
+  private SwitchOrder lastOrder;
 
   /// Starts it; its devices are `vda`, `vdb` and so on.
   public TestVm(String name, Path... files) throws IOException {
@@ -70,8 +71,13 @@ public final class TestVm implements RunningVm {
         .toList();
   }
 
+  public SwitchOrder lastOrder() {
+    return lastOrder;
+  }
+
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
+    lastOrder = order;
     try {
       for (NewLayer layer : layers) {
         Objects.requireNonNull(disks.get(layer.disk().device())).addOverlay(layer.file());

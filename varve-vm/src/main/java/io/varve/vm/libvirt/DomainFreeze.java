@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtConnection;
@@ -16,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 /// libvirt waits for the agent without end, and the agent waits for disks whose server may be gone.
 /// So each order has a thread and a connection of its own, and goes on when its caller gives up.
 final class DomainFreeze implements Freeze {
-  private static final Duration LONGEST_FREEZING = Duration.ofSeconds(10);
+  private static final Duration LONGEST_LISTING = Duration.ofSeconds(10);
   private static final Duration LONGEST_STEP = Duration.ofSeconds(5);
 
   private interface Order {
@@ -34,12 +35,17 @@ final class DomainFreeze implements Freeze {
 
   /// An agent refuses to count file systems that another program has frozen.
   void requireThawed() throws VmException {
-    ask(LibvirtDomain::fileSystems, "list", LONGEST_FREEZING);
+    ask(LibvirtDomain::fileSystems, "list", LONGEST_LISTING);
   }
 
   @Override
   public int begin() throws VmException {
-    return ask(LibvirtDomain::freeze, "flush and freeze", LONGEST_FREEZING);
+    return begin(VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT);
+  }
+
+  @Override
+  public int begin(Duration timeout) throws VmException {
+    return ask(LibvirtDomain::freeze, "flush and freeze", timeout);
   }
 
   @Override
@@ -49,8 +55,12 @@ final class DomainFreeze implements Freeze {
 
   @Override
   public boolean end() {
+    return end(LONGEST_STEP);
+  }
+
+  boolean end(Duration longest) {
     try {
-      ask(LibvirtDomain::thaw, "thaw", LONGEST_STEP);
+      ask(LibvirtDomain::thaw, "thaw", longest);
       return true;
     } catch (VmException e) {
       // A domain without a channel for an agent has frozen nothing.
@@ -72,7 +82,7 @@ final class DomainFreeze implements Freeze {
         throw new VmException(failed + ": " + refusal.getMessage(), Refusal.cure(refusal), refusal);
       }
       throw new VmException(
-          failed + " in time", "Try again when it writes less, or do not ask it to freeze.", e);
+          failed + " in time", "Try again with a longer --freeze-timeout, or omit --quiesce.", e);
     }
   }
 

@@ -125,6 +125,11 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
+    if (order.quiesce() && order.memory() == null && order.freezeTimeout() != null) {
+      DomainFreeze freeze = new DomainFreeze(daemon.uri(), domain.name());
+      TimedFreezeSwitch timed = new TimedFreezeSwitch(domain, freeze, order.freezeTimeout());
+      return answerAtLength(() -> timed.run(layers));
+    }
     Daemon.Call<SwitchOutcome> change = () -> new Switch(domain, layers, order).run();
     return order.memory() == null ? answer(change) : answerAtLength(change);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.VmException;
@@ -9,13 +10,12 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 
-/// The file systems of a guest, flushed and frozen for the moment of a switch. The guest's programs
-/// stand as soon as they write, so all of it ends in a bounded time:
+/// Freezes a guest's file systems for a switch. Its programs block when they write, so each phase
+/// has a time limit:
 ///
 /// ```
-/// 0          1/2               3/4               1   of Patience.frozen
-/// | freezes   | host flushes,   | thaws           |
-/// |           | disks switch    |                 |
+/// | freeze timeout | 3/4 of Patience.frozen   | 1/4  |
+/// | guest freezes  | host flush, disks switch | thaw |
 /// ```
 final class GuestFreeze implements Freeze, AutoCloseable {
   private static final String THAW = "guest-fsfreeze-thaw";
@@ -25,6 +25,7 @@ final class GuestFreeze implements Freeze, AutoCloseable {
   private final RandomGenerator chance;
   private final GuestAgent agent;
   private long start;
+  private boolean lapsed;
 
   /// Connects, and learns that the agent answers.
   ///
@@ -55,17 +56,23 @@ final class GuestFreeze implements Freeze, AutoCloseable {
   /// Freezes them and returns how many there are. [#end] must follow, whatever comes of it.
   @Override
   public int begin() throws VmException {
-    start = System.nanoTime();
+    return begin(VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT);
+  }
+
+  @Override
+  public int begin(Duration timeout) throws VmException {
     try {
-      Answer answer = agent.ask("guest-fsfreeze-freeze", patience.frozen().dividedBy(2));
+      Answer answer = agent.ask("guest-fsfreeze-freeze", timeout);
       return Math.toIntExact(answer.number("return"));
     } catch (NoAnswerException e) {
       // The answer may still come, and would be taken for that to the thaw.
       agent.close();
       throw new VmException(
-          "the guest did not flush and freeze its file systems in time",
-          "Try again when it writes less, or leave the file systems as they are.",
+          "the guest did not freeze its file systems within " + timeout.toSeconds() + " s",
+          "Try again with a longer --freeze-timeout, or omit --quiesce.",
           e);
+    } finally {
+      start = System.nanoTime();
     }
   }
 
@@ -85,9 +92,15 @@ final class GuestFreeze implements Freeze, AutoCloseable {
     try (GuestAgent first = agent) {
       first.ask(THAW, until(patience.frozen()).dividedBy(2));
       return true;
-    } catch (VmException _) {
+    } catch (VmException e) {
+      lapsed = e instanceof RefusalException;
       return thaw(socket, number(), patience.agent(), until(patience.frozen()));
     }
+  }
+
+  @Override
+  public boolean hasLapsed() {
+    return lapsed;
   }
 
   /// Frees the agent's socket, also if nothing was frozen.

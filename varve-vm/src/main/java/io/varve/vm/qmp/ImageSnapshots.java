@@ -3,6 +3,7 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -40,12 +41,19 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
 
   @Override
   public SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException {
+    return take(disks, name, new SwitchOrder(quiesce, null));
+  }
+
+  @Override
+  public SwitchOutcome take(List<VmDisk> disks, String name, SwitchOrder how) throws VmException {
     List<String> omitted = omissions.list();
-    if (quiesce) {
-      try (ExitDelay _ = new ExitDelay(QmpVm.LONGEST_EXIT);
+    if (how.quiesce()) {
+      try (ExitDelay _ = new ExitDelay(QmpVm.longestExit(how));
           GuestFreeze freeze = guest.connect()) {
         ImageOrder order = new ImageOrder(monitor, disks, name);
-        return new QuietSwitch(monitor, order, freeze).run().and(omitted);
+        return new QuietSwitch(monitor, order, freeze)
+            .run(how.freezeTimeoutOrDefault())
+            .and(omitted);
       }
     }
     ImageOrder order = new ImageOrder(monitor, disks, name);

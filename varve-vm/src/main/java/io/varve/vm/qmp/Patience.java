@@ -9,7 +9,7 @@ import java.time.Duration;
 ///   processor
 /// @param answer QEMU writes a disk's gathered data to the host's disk within some orders
 /// @param agent the guest's agent says that it is there
-/// @param frozen from the order to freeze the guest's file systems until they are thawed
+/// @param frozen from the guest's freeze until its thaw; Windows allows ten seconds
 /// @param progress a memory file that does not grow for so long is given up
 record Patience(
     Duration greeting, Duration answer, Duration agent, Duration frozen, Duration progress) {

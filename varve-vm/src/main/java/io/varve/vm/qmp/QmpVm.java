@@ -134,9 +134,13 @@ final class QmpVm implements RunningVm {
 
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
-    try (ExitDelay _ = new ExitDelay(LONGEST_EXIT)) {
+    try (ExitDelay _ = new ExitDelay(longestExit(order))) {
       return change(layers, order);
     }
+  }
+
+  static Duration longestExit(SwitchOrder order) {
+    return order.quiesce() ? LONGEST_EXIT.plus(order.freezeTimeoutOrDefault()) : LONGEST_EXIT;
   }
 
   private SwitchOutcome change(List<NewLayer> layers, SwitchOrder order) throws VmException {
@@ -157,7 +161,9 @@ final class QmpVm implements RunningVm {
     }
     if (order.quiesce()) {
       try (GuestFreeze guest = guest()) {
-        return new QuietSwitch(monitor, disks, guest).run().and(warnings);
+        return new QuietSwitch(monitor, disks, guest)
+            .run(order.freezeTimeoutOrDefault())
+            .and(warnings);
       }
     }
     disks.prepare();

@@ -24,7 +24,7 @@ final class QuietSwitch {
     this.guest = guest;
   }
 
-  SwitchOutcome run() throws VmException {
+  SwitchOutcome run(Duration freezeTimeout) throws VmException {
     disks.prepare();
     disks.flush();
     List<String> troubles = new ArrayList<>();
@@ -34,7 +34,7 @@ final class QuietSwitch {
     boolean inTime;
     boolean thawed = false;
     try {
-      frozen = guest.begin();
+      frozen = guest.begin(freezeTimeout);
       requireFlushed();
       call = disks.send();
       inTime = call.isOver(guest.left());
@@ -48,6 +48,10 @@ final class QuietSwitch {
     disks.finish(call);
     if (!inTime) {
       troubles.add("The guest was thawed before its disks had switched.");
+    }
+    if (guest.hasLapsed()) {
+      frozen = 0;
+      troubles.add("The guest reported that its file systems did not stay frozen.");
     }
     if (!thawed) {
       troubles.add("The guest's agent did not answer when it had to thaw the file systems.");

@@ -100,6 +100,8 @@ class LibvirtVmIT {
     try (RunningVm vm = connect("shop")) {
       SwitchOutcome outcome = vm.switchTo(overlays(vm.disks()), new SwitchOrder(true, null));
       assertThat(outcome.frozen()).isEqualTo(2);
+      SwitchOrder timed = new SwitchOrder(true, null, Duration.ofMinutes(2));
+      assertThat(vm.switchTo(overlays(vm.disks()), timed).frozen()).isEqualTo(2);
       daemon.console("shop").awaitProgress();
       daemon.virsh("domfsfreeze", "shop").ok();
       vm.recover(List.of(), true);

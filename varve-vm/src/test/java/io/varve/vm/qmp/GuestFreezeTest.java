@@ -67,13 +67,45 @@ class GuestFreezeTest {
     try (ScriptedServer server = new ScriptedServer(folder, peer -> obey(peer, "freeze-freeze"))) {
       GuestFreeze guest = freeze(server, SHORT);
       long start = System.nanoTime();
-      assertThatThrownBy(guest::begin)
+      assertThatThrownBy(() -> guest.begin(Duration.ofSeconds(1)))
           .isInstanceOf(VmException.class)
           .isNotInstanceOf(NoAnswerException.class)
-          .hasMessageContaining("in time");
+          .hasMessageContaining("within 1 s");
       assertThat(guest.end()).isTrue();
       assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(LONG);
       assertThat(server.heard.getLast()).contains("guest-fsfreeze-thaw");
+    }
+  }
+
+  @Test
+  void theTimeToFreezeIsNotTakenFromTheTimeToSwitch() throws Exception {
+    try (ScriptedServer server = new ScriptedServer(folder, peer -> obey(peer, "freeze-freeze"))) {
+      GuestFreeze guest = freeze(server, Duration.ofSeconds(1));
+      assertThatThrownBy(() -> guest.begin(Duration.ofSeconds(1))).isInstanceOf(VmException.class);
+      assertThat(guest.left()).isPositive();
+    }
+  }
+
+  /// The agent on Windows fails the thaw if VSS has released the writes early.
+  @Test
+  void aThawThatFailsMeansThatTheFreezeHasLapsed() throws Exception {
+    Script script =
+        peer -> {
+          for (String line = peer.hear(); line != null; line = peer.hear()) {
+            if (line.contains("sync")) {
+              peer.say("\u00ff{\"return\": " + line.replaceFirst(".*\"id\":(\\d+).*", "$1") + "}");
+            } else if (line.contains("thaw")) {
+              peer.say("{\"error\": {\"desc\": \"couldn't hold writes\"}}");
+            } else {
+              peer.say(line.contains("status") ? "{\"return\": \"thawed\"}" : "{\"return\": 1}");
+            }
+          }
+        };
+    try (ScriptedServer server = new ScriptedServer(folder, script)) {
+      GuestFreeze guest = freeze(server);
+      guest.begin();
+      guest.end();
+      assertThat(guest.hasLapsed()).isTrue();
     }
   }
 

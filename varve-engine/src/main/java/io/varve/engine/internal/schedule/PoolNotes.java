@@ -12,6 +12,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -25,7 +26,7 @@ import java.util.UUID;
 /// | kind | id | values |
 /// |---|---|---|
 /// | `schedule` | `pool`, or of a disk; in the home the name of a VM | `keep`, `every`, `stop`,
-///   `quiesce` |
+///   `quiesce`, `freeze-timeout` |
 /// | `seen` | of a disk | `at`: when its schedule was last seen to |
 /// | `making` | of a disk | `name`, `at`: a snapshot that a schedule is about to take |
 /// | `snapshot` | of a snapshot | `disk`; `name`, `at`, `scheduled`, `vm` of one that a schedule took;
@@ -102,16 +103,21 @@ final class PoolNotes {
         .with("keep", schedule.keep())
         .with("every", schedule.every())
         .with("stop", schedule.stopAt())
-        .with("quiesce", schedule.quiesce() ? "yes" : null);
+        .with("quiesce", schedule.quiesce() ? "yes" : null)
+        .with(
+            "freeze-timeout",
+            schedule.freezeTimeout() == null ? null : schedule.freezeTimeout().toSeconds());
   }
 
   /// @throws IllegalArgumentException if this version cannot parse it
   static Schedule schedule(Note note, ScheduleSubject subject) {
+    int timeout = note.number("freeze-timeout", 0);
     return new Schedule(
         subject,
         Keep.parse(note.text("keep")),
         Cadence.parse(note.text("every")),
         note.number("stop", Schedule.USUAL_STOP),
-        note.flag("quiesce"));
+        note.flag("quiesce"),
+        timeout == 0 ? null : Duration.ofSeconds(timeout));
   }
 }

@@ -23,6 +23,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -229,12 +230,27 @@ final class TakeDue {
     return batch.units.stream().anyMatch(unit -> unit.schedule().quiesce());
   }
 
+  /// The longest that one of the schedules sets.
+  private static @Nullable Duration freezeTimeout(Batch batch) {
+    return batch.units.stream()
+        .map(unit -> unit.schedule().freezeTimeout())
+        .filter(Objects::nonNull)
+        .max(Duration::compareTo)
+        .orElse(null);
+  }
+
   private List<SnapshotView> takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded) {
     boolean quiesce = wantsQuiesce(batch) && vm.status() == VmStatus.RUNNING;
     VmSnapshotOutcome outcome;
     try {
       outcome =
-          varve.vms().snapshot(vm.name(), batch.name, new VmSnapshotSpec(quiesce, false), excluded);
+          varve
+              .vms()
+              .snapshot(
+                  vm.name(),
+                  batch.name,
+                  new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
+                  excluded);
     } catch (AlreadyExistsException | BusyException | CancelledException e) {
       throw e;
     } catch (VarveException e) {

@@ -16,6 +16,7 @@ import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
 import java.time.Duration;
@@ -101,7 +102,10 @@ final class VmsInside {
                 (inside, open) ->
                     spec.memory()
                         ? inside.takeWithMemory(open, name)
-                        : inside.take(open, name, spec.quiesce()));
+                        : inside.take(
+                            open,
+                            name,
+                            new SwitchOrder(spec.quiesce(), null, spec.freezeTimeout())));
     List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
     Consistency reached = StateInTheMaking.reached(outcome);
     return outcome.and(notes.note(runner.name(), found, name, runner.vm(), spec.asked(), reached));

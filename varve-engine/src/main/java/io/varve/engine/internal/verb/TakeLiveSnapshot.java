@@ -144,7 +144,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
                   "switch",
                   () -> {
                     Path memory = spec.memory() ? kept.getFirst().memory() : null;
-                    SwitchOrder order = new SwitchOrder(spec.quiesce(), memory);
+                    SwitchOrder order =
+                        new SwitchOrder(spec.quiesce(), memory, spec.freezeTimeout());
                     outcome.add(runner.vm().switchTo(layers(ready), order));
                   })
               .step(null, () -> new LiveGroup(context, first).decide());

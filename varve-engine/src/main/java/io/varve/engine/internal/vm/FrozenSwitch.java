@@ -20,7 +20,8 @@ import java.util.concurrent.TimeUnit;
 /// does not keep the guest frozen: the snapshot is that of a power cut then.
 ///
 /// @param guest the VM's own program
-record FrozenSwitch(GuestAddress address, RunningVm server, RunningVm guest) {
+record FrozenSwitch(
+    GuestAddress address, RunningVm server, RunningVm guest, Duration freezeTimeout) {
   SwitchOutcome run(List<NewLayer> layers) throws VmException {
     try (FreezeNote note = FreezeNote.take(address)) {
       if (note == null || (note.isSet() && !guest.thaw())) {
@@ -47,7 +48,7 @@ record FrozenSwitch(GuestAddress address, RunningVm server, RunningVm guest) {
     List<String> troubles = new ArrayList<>();
     try {
       note.set(address.guest());
-      frozen = freeze.begin();
+      frozen = freeze.begin(freezeTimeout);
       switched = send(layers);
       if (!endsWithin(switched, freeze.left())) {
         frozen = 0;
@@ -59,6 +60,10 @@ record FrozenSwitch(GuestAddress address, RunningVm server, RunningVm guest) {
       } else {
         troubles.add("The guest has not thawed its file systems yet. The server keeps asking it.");
       }
+    }
+    if (freeze.hasLapsed()) {
+      frozen = 0;
+      troubles.add("The guest reported that its file systems did not stay frozen.");
     }
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
     return new SwitchOutcome(frozen, false, pause, troubles).and(await(switched).troubles());

@@ -56,7 +56,7 @@ final class ServedGuest implements RunningVm {
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     return order.quiesce() && order.memory() == null
-        ? new FrozenSwitch(address, server, guest()).run(layers)
+        ? new FrozenSwitch(address, server, guest(), order.freezeTimeoutOrDefault()).run(layers)
         : server.switchTo(layers, order);
   }
 
