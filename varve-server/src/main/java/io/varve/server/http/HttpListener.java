@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -22,6 +23,7 @@ import org.apache.hc.core5.http.HttpException;
 import org.apache.hc.core5.http.config.Http1Config;
 import org.apache.hc.core5.http.impl.HttpProcessors;
 import org.apache.hc.core5.http.impl.io.DefaultBHttpServerConnection;
+import org.apache.hc.core5.http.impl.io.DefaultHttpRequestParserFactory;
 import org.apache.hc.core5.http.impl.io.HttpService;
 import org.apache.hc.core5.http.io.HttpServerRequestHandler;
 import org.apache.hc.core5.http.protocol.HttpCoreContext;
@@ -33,6 +35,13 @@ public final class HttpListener implements Closeable {
   private static final int MOST_CONNECTIONS = 200;
 
   private static final int PAUSE_MILLIS = 100;
+  private static final int SWEEP_MILLIS = 1000;
+
+  /// How long a client may take to send a request and read its reply.
+  private static final Duration IDLE = Duration.ofSeconds(30);
+
+  /// The same while all connections are in use.
+  private static final Duration IDLE_WHEN_FULL = Duration.ofSeconds(2);
 
   private static final Http1Config LIMITS =
       Http1Config.custom().setMaxHeaderCount(100).setMaxLineLength(16 << 10).build();
@@ -40,7 +49,7 @@ public final class HttpListener implements Closeable {
   private final Path socket;
   private final ServerSocketChannel listening;
   private final HttpService service;
-  private final Set<SocketChannel> open = ConcurrentHashMap.newKeySet();
+  private final Set<ChannelSocket> open = ConcurrentHashMap.newKeySet();
   private final Semaphore room = new Semaphore(MOST_CONNECTIONS);
   private final UserPrincipal owner;
   private final ExecutorService threads =
@@ -62,6 +71,7 @@ public final class HttpListener implements Closeable {
       Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
       HttpListener listener = new HttpListener(socket, listening, to);
       listener.threads.execute(listener::accept);
+      listener.threads.execute(listener::closeIdle);
       return listener;
     } catch (IOException | RuntimeException e) {
       listening.close();
@@ -76,41 +86,67 @@ public final class HttpListener implements Closeable {
       room.acquireUninterruptibly();
       try {
         SocketChannel client = listening.accept();
-        open.add(client);
+        ChannelSocket link = new ChannelSocket(client);
+        open.add(link);
         threads.execute(this::accept);
-        serve(client);
+        serve(client, link);
         return;
       } catch (IOException _) {
         // Closed, or out of file descriptors for a moment.
         room.release();
-        pause();
+        pause(PAUSE_MILLIS);
       }
     }
     threads.shutdown();
   }
 
-  private static void pause() {
+  private void closeIdle() {
+    while (listening.isOpen()) {
+      pause(SWEEP_MILLIS);
+      Duration limit = open.size() < MOST_CONNECTIONS ? IDLE : IDLE_WHEN_FULL;
+      for (ChannelSocket each : open) {
+        try {
+          if (each.hasWaited(limit)) {
+            each.close();
+          }
+        } catch (IOException _) {
+          // The descriptor is released even if closing it fails.
+        }
+      }
+    }
+  }
+
+  private static void pause(int millis) {
     try {
-      Thread.sleep(PAUSE_MILLIS);
+      Thread.sleep(millis);
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }
 
-  private void serve(SocketChannel client) {
+  private void serve(SocketChannel client, ChannelSocket link) {
     try (client;
         DefaultBHttpServerConnection connection =
-            new DefaultBHttpServerConnection("http", LIMITS)) {
+            new DefaultBHttpServerConnection(
+                "http",
+                LIMITS,
+                null,
+                null,
+                null,
+                null,
+                new DefaultHttpRequestParserFactory(LIMITS),
+                null)) {
       if (isOwner(client)) {
-        connection.bind(new ChannelSocket(client));
+        connection.bind(link);
         while (connection.isOpen()) {
+          link.nextRequest();
           service.handleRequest(connection, HttpCoreContext.create());
         }
       }
     } catch (IOException | HttpException _) {
       // The client has gone, or does not speak HTTP.
     } finally {
-      open.remove(client);
+      open.remove(link);
       room.release();
     }
   }
@@ -124,7 +160,7 @@ public final class HttpListener implements Closeable {
   public void close() throws IOException {
     listening.close();
     Files.deleteIfExists(socket);
-    for (SocketChannel each : open) {
+    for (ChannelSocket each : open) {
       each.close();
     }
   }
