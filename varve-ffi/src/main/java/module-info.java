@@ -15,5 +15,6 @@ module io.varve.ffi {
   exports io.varve.ffi.libvirt to
       io.varve.vm;
   exports io.varve.ffi.socket to
+      io.varve.img,
       io.varve.server;
 }

@@ -27,6 +27,7 @@ final class Aside {
   private final Replies replies;
   private final Executor workers;
   private final Consumer<String> notices;
+  private final MemoryBudget.Account memory;
   private final Semaphore places = new Semaphore(MOST);
   private volatile long flushNanos;
 
@@ -35,7 +36,13 @@ final class Aside {
 
   private final SlowReads slow = new SlowReads();
 
-  Aside(Export export, Replies replies, Executor workers, Consumer<String> notices) {
+  Aside(
+      Export export,
+      Replies replies,
+      Executor workers,
+      Consumer<String> notices,
+      MemoryBudget.Account memory) {
+    this.memory = memory;
     this.export = export;
     this.replies = replies;
     this.workers = workers;
@@ -73,29 +80,28 @@ final class Aside {
     slow.saw(length, nanos);
   }
 
-  /// Reads, and answers the request after that. False if too much is under way.
+  /// Reads, and answers the request after that. Returns false if too many requests are running, or
+  /// if the budget has no buffer for it.
   boolean read(RequestHeader request, Gates.Gate gate) {
     if (!places.tryAcquire()) {
+      return false;
+    }
+    ByteBuffer free = buffers.poll();
+    ByteBuffer own =
+        free != null ? free : memory.tryAllocateSpare(replies.beforeData() + SlowReads.LONGEST);
+    if (own == null) {
+      places.release();
       return false;
     }
     long cookie = request.cookie();
     long offset = request.offset();
     int length = (int) request.length();
-    inWorker(() -> readNow(cookie, offset, length, gate));
+    inWorker(() -> readNow(own, cookie, offset, length, gate));
     return true;
   }
 
-  private void readNow(long cookie, long offset, int length, Gates.Gate gate) {
+  private void readNow(ByteBuffer own, long cookie, long offset, int length, Gates.Gate gate) {
     int before = replies.beforeData();
-    ByteBuffer own = buffers.poll();
-    if (own == null) {
-      try {
-        own = ByteBuffer.allocateDirect(before + SlowReads.LONGEST);
-      } catch (OutOfMemoryError _) {
-        answer(cookie, offset, ErrorNumber.ENOMEM);
-        return;
-      }
-    }
     own.clear().position(before).limit(before + length);
     int error = 0;
     long start = System.nanoTime();
@@ -222,8 +228,9 @@ final class Aside {
     return number;
   }
 
-  /// Waits for all that was begun.
-  void finish() {
+  /// Waits until all running tasks have sent their replies.
+  void awaitIdle() {
     places.acquireUninterruptibly(MOST);
+    places.release(MOST);
   }
 }

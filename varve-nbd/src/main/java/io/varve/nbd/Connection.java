@@ -102,8 +102,8 @@ final class Connection implements Runnable {
 
   @Override
   public void run() {
-    try {
-      serve();
+    try (MemoryBudget.Account memory = server.budget().account()) {
+      serve(memory);
     } catch (ClosedChannelException _) {
       // The server has ended it, or the peer took too long.
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
@@ -115,16 +115,16 @@ final class Connection implements Runnable {
     }
   }
 
-  private void serve() throws IOException {
+  private void serve(MemoryBudget.Account memory) throws IOException {
     ServerOptions options = server.options();
-    Input in = new Input(socket, options.bufferBytes());
+    Input in = new Input(socket, options.bufferBytes(), memory);
     Handshake talk = new Handshake(socket, in, first, exports(), options);
     handshake = talk;
     try {
       Session agreed = talk.run();
       deadline.cancel(false);
       if (agreed != null) {
-        transmit(agreed, in, talk.wire(), options);
+        transmit(agreed, in, talk.wire(), memory);
         sayGoodbye(talk.wire());
       }
     } finally {
@@ -143,12 +143,13 @@ final class Connection implements Runnable {
     }
   }
 
-  private void transmit(Session agreed, Input in, Wire wire, ServerOptions options)
+  private void transmit(Session agreed, Input in, Wire wire, MemoryBudget.Account memory)
       throws IOException {
     Gates.Gate gate = server.gates().take(agreed.name());
     try {
       Session guarded = agreed.with(ResizeGuard.around(agreed.export(), gate.size()));
-      Transmission serving = new Transmission(guarded, in, wire, gate, server.workers(), options);
+      Transmission serving =
+          new Transmission(guarded, in, wire, gate, server.workers(), server.options(), memory);
       transmission = serving;
       serving.run();
     } finally {

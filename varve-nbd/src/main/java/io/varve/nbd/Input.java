@@ -13,15 +13,13 @@ final class Input {
   /// Enough for a guest that is idle, as most of a thousand clones are.
   private static final int FIRST_BYTES = 16 << 10;
 
-  /// What a unix socket hands over at once.
-  private static final int BUSY_BYTES = 256 << 10;
-
   /// Runs before the peer is waited for: it may be waiting itself.
   interface BeforeWaiting {
     void run() throws IOException;
   }
 
   private final int most;
+  private final MemoryBudget.Account memory;
   private Wire wire;
   private ByteBuffer bytes;
 
@@ -30,24 +28,44 @@ final class Input {
 
   /// @param most bytes that can be asked for at a time
   Input(Wire wire, int most) {
+    this(wire, most, MemoryBudget.unlimited());
+  }
+
+  Input(Wire wire, int most, MemoryBudget.Account memory) {
+    this.memory = memory;
     this.wire = wire;
     this.most = most;
-    this.bytes = ByteBuffer.allocateDirect(Math.min(most, FIRST_BYTES)).limit(0);
+    this.bytes = memory.allocate(Math.min(most, FIRST_BYTES), 0).limit(0);
   }
 
   ByteBuffer bytes() {
     return bytes;
   }
 
-  /// The greatest number that [#need] takes.
-  int most() {
-    return most;
+  /// Grows the buffer towards `count` bytes as far as the budget allows. Returns how many of them
+  /// it can hold.
+  int fit(int count) {
+    int wanted = Math.min(count, most);
+    if (wanted > bytes.capacity()
+        && !tryGrow(Math.clamp(2L * bytes.capacity(), wanted, most))
+        && bytes.capacity() < MemoryBudget.MEDIUM) {
+      tryGrow(Math.min(most, MemoryBudget.MEDIUM));
+    }
+    return Math.min(count, bytes.capacity());
+  }
+
+  private boolean tryGrow(int capacity) {
+    ByteBuffer larger = memory.tryAllocate(capacity, bytes.capacity());
+    if (larger != null) {
+      bytes = larger.put(bytes).flip();
+    }
+    return larger != null;
   }
 
   /// Goes on with another wire.
   void continueOn(Wire next) throws ProtocolException {
     if (bytes.hasRemaining()) {
-      throw new ProtocolException("the peer sent more before it was to begin with TLS");
+      throw new ProtocolException("the peer sent data before the TLS handshake");
     }
     wire = next;
   }
@@ -74,7 +92,7 @@ final class Input {
         if (!bytes.hasRemaining()) {
           return false;
         }
-        throw new EOFException("the peer ended in the middle of a message");
+        throw new EOFException("the peer disconnected in the middle of a message");
       }
     }
     return true;
@@ -83,7 +101,7 @@ final class Input {
   /// As [#need], where the end of the stream would be an error.
   void require(int count, BeforeWaiting before) throws IOException {
     if (!need(count, before)) {
-      throw new EOFException("the peer ended in the middle of a message");
+      throw new EOFException("the peer disconnected in the middle of a message");
     }
   }
 
@@ -105,10 +123,9 @@ final class Input {
     if (!bytes.hasRemaining()) {
       bytes.position(0).limit(0);
     }
-    int wanted = busy ? Math.clamp(BUSY_BYTES, count, most) : count;
-    if (wanted > bytes.capacity()) {
-      int larger = Math.min(most, Math.max(wanted, 2 * bytes.capacity()));
-      bytes = ByteBuffer.allocateDirect(larger).put(bytes).flip();
+    fit(busy ? Math.max(count, MemoryBudget.MEDIUM) : count);
+    if (count > bytes.capacity()) {
+      bytes = memory.allocate(count, bytes.capacity()).put(bytes).flip();
     } else if (count > bytes.capacity() - bytes.position()) {
       bytes.compact().flip();
     }

@@ -52,6 +52,10 @@ final class Listener implements Closeable {
     }
   }
 
+  static Listener adopt(ServerSocketChannel socket, NbdServer server) throws IOException {
+    return new Listener(server, socket, null);
+  }
+
   private static void bind(ServerSocketChannel socket, SocketAddress address, @Nullable Path file)
       throws IOException {
     try {
@@ -93,7 +97,7 @@ final class Listener implements Closeable {
         return;
       } catch (IOException e) {
         server.giveBackPlace();
-        server.notice("no client can come in: " + e.getMessage());
+        server.notice("cannot accept a connection: " + e.getMessage());
         pause();
       }
     }
@@ -121,7 +125,7 @@ final class Listener implements Closeable {
   }
 
   private Peer peer(SocketChannel client) throws IOException {
-    if (file != null) {
+    if (address instanceof UnixDomainSocketAddress) {
       // A long reply goes in one send, and the next read begins while the client takes it. The
       // kernel doubles the number, and TCP finds its own.
       client.setOption(StandardSocketOptions.SO_SNDBUF, server.options().bufferBytes() / 2);

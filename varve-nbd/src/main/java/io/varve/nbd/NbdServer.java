@@ -4,6 +4,7 @@ package io.varve.nbd;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.SocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -45,6 +46,7 @@ public final class NbdServer implements Closeable {
 
   private final ServerOptions options;
   private final Exports exports;
+  private final MemoryBudget budget;
   private final Gates gates = new Gates();
   private final List<Listener> listeners = new ArrayList<>();
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
@@ -63,7 +65,8 @@ public final class NbdServer implements Closeable {
   private final Condition left = leaving.newCondition();
   private volatile boolean closed;
 
-  private NbdServer(ServerOptions options, Exports exports) {
+  private NbdServer(ServerOptions options, Exports exports, MemoryBudget budget) {
+    this.budget = budget;
     this.options = options;
     this.exports = exports;
     this.places = new Semaphore(options.connections());
@@ -80,7 +83,23 @@ public final class NbdServer implements Closeable {
   ///
   /// @throws IOException if an address is in use, or cannot be had; the server then has none
   public static NbdServer start(ServerOptions options, Exports exports) throws IOException {
-    NbdServer server = new NbdServer(options, exports);
+    return start(options, exports, MemoryBudget.standard());
+  }
+
+  /// Accepts clients on a socket that is already listening, as one from socket activation, and
+  /// ignores the addresses of the options. The server closes the socket but does not delete its
+  /// file.
+  public static NbdServer start(
+      ServerOptions options, Exports exports, ServerSocketChannel listening) throws IOException {
+    NbdServer server = new NbdServer(options, exports, MemoryBudget.standard());
+    server.listeners.add(Listener.adopt(listening, server));
+    server.listeners.forEach(Listener::start);
+    return server;
+  }
+
+  static NbdServer start(ServerOptions options, Exports exports, MemoryBudget budget)
+      throws IOException {
+    NbdServer server = new NbdServer(options, exports, budget);
     try {
       for (SocketAddress address : options.addresses()) {
         server.listeners.add(Listener.open(address, server));
@@ -209,7 +228,9 @@ public final class NbdServer implements Closeable {
   void accept(PlainWire socket, Peer peer) throws IOException {
     if (!hasPlace()) {
       socket.close();
-      notice("a client was refused: there are %d connections".formatted(options.connections()));
+      notice(
+          "refused a client: the limit of %d connections is reached"
+              .formatted(options.connections()));
       return;
     }
     Future<?> deadline;
@@ -233,14 +254,14 @@ public final class NbdServer implements Closeable {
     try {
       connection.start();
     } catch (OutOfMemoryError e) {
-      notice("there is no thread for a client: " + e.getMessage());
+      notice("cannot start a thread for a client: " + e.getMessage());
       ended(connection);
       connection.end();
     }
   }
 
   private void end(PlainWire socket, Peer peer) {
-    notice("a client at %s took too long to choose a disk".formatted(peer.address()));
+    notice("the handshake of a client at %s timed out".formatted(peer.address()));
     try {
       socket.close();
     } catch (IOException _) {
@@ -269,6 +290,10 @@ public final class NbdServer implements Closeable {
 
   Exports exports() {
     return exports;
+  }
+
+  MemoryBudget budget() {
+    return budget;
   }
 
   Gates gates() {

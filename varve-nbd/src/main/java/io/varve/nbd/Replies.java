@@ -17,6 +17,7 @@ final class Replies {
   private final boolean structured;
   private final boolean extended;
   private final int most;
+  private final MemoryBudget.Account memory;
   private ByteBuffer out;
 
   /// Where the chunk of block status begins that is being made, and what it has.
@@ -25,12 +26,13 @@ final class Replies {
   private int stretches;
 
   /// @param most bytes that are kept in memory between two replies
-  Replies(Wire wire, Session session, int most) {
+  Replies(Wire wire, Session session, int most, MemoryBudget.Account memory) {
+    this.memory = memory;
     this.wire = wire;
     this.structured = session.structured();
     this.extended = session.extended();
     this.most = most;
-    this.out = ByteBuffer.allocateDirect(Math.min(most, FIRST_BYTES));
+    this.out = memory.allocate(Math.min(most, FIRST_BYTES), 0);
   }
 
   /// Bytes of a chunk's header.
@@ -44,22 +46,45 @@ final class Replies {
       out.clear();
     }
     if (out.capacity() > most) {
-      out = ByteBuffer.allocateDirect(most);
+      out = memory.allocate(FIRST_BYTES, out.capacity());
     }
   }
 
-  /// Makes room for so many bytes, by sending what is there or by more memory.
+  /// Makes room for a reply, even beyond the budget. Reads ask [#fit] first.
   private void room(int bytes) throws IOException {
-    if (bytes <= out.remaining()) {
-      return;
+    if (bytes > out.remaining() && !tryRoom(bytes)) {
+      out = memory.allocate(bytes, out.capacity());
     }
-    if (out.position() > 0 && out.position() + bytes > most) {
-      send();
+  }
+
+  /// Makes room by growing the buffer or by sending it. If that fails, the buffer is empty.
+  private boolean tryRoom(int bytes) throws IOException {
+    if (out.position() + bytes <= most && tryGrow(out.position() + bytes)) {
+      return true;
     }
-    if (bytes > out.remaining()) {
-      int larger = Math.max(out.position() + bytes, Math.min(most, 2 * out.capacity()));
-      out = ByteBuffer.allocateDirect(larger).put(out.flip());
+    send();
+    return bytes <= out.remaining() || tryGrow(bytes);
+  }
+
+  private boolean tryGrow(int bytes) {
+    ByteBuffer larger =
+        memory.tryAllocate(Math.max(bytes, Math.min(most, 2 * out.capacity())), out.capacity());
+    if (larger != null) {
+      out = larger.put(out.flip());
     }
+    return larger != null;
+  }
+
+  /// Makes room for the data of a read as far as the budget allows. Returns how many bytes fit.
+  int fit(int length) throws IOException {
+    int before = beforeData();
+    if (before + length <= out.remaining() || tryRoom(before + length)) {
+      return length;
+    }
+    if (2 * out.capacity() <= MemoryBudget.MEDIUM) {
+      tryGrow(Math.min(most, MemoryBudget.MEDIUM));
+    }
+    return Math.min(length, out.capacity() - before);
   }
 
   /// Says that a request without data in its reply has succeeded.
@@ -134,6 +159,27 @@ final class Replies {
     out.limit(out.capacity()).position(end - length - beforeData());
     putBeforeData(out, cookie, offset, at, length, last);
     out.position(end);
+  }
+
+  /// Like [#dataDone], for the first part of a reply whose other data follow without headers.
+  ///
+  /// @param total bytes of data in the whole reply
+  void firstPartDone(long cookie, long offset, int length, int total) {
+    int end = out.limit();
+    out.limit(out.capacity()).position(end - length - beforeData());
+    putBeforeData(out, cookie, offset, offset, total, false);
+    out.position(end);
+  }
+
+  /// Sends what is buffered, and returns the buffer for a further part of that reply. The caller
+  /// fills it, and then calls [#partDone].
+  ByteBuffer nextPart(int length) throws IOException {
+    wire.write(out.flip());
+    return out.clear().limit(length);
+  }
+
+  void partDone(int length) {
+    out.clear().position(length);
   }
 
   /// Bytes of a reply before its data.

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// | time until a client has its disk | 10 s | the connection ends |
 /// | bytes of one request | 32 MiB | it fails with `EINVAL` or `EOVERFLOW` |
 /// | bytes that a connection keeps in memory for each direction | 2 MiB | longer requests are served in parts |
+/// | bytes that all connections keep in memory | half of the heap limit | requests are served in smaller parts |
 ///
 /// @param addresses unix sockets and TCP addresses
 /// @param queue clients beyond the greatest number wait until others leave
@@ -40,7 +41,8 @@ public record ServerOptions(
   public ServerOptions {
     addresses = List.copyOf(addresses);
     if (connections < 1 || handshake.isNegative() || handshake.isZero()) {
-      throw new IllegalArgumentException("a server without a connection, or time for one");
+      throw new IllegalArgumentException(
+          "the connection limit and the handshake timeout must be positive");
     }
     requireBytes(requestBytes);
     requireBytes(bufferBytes);

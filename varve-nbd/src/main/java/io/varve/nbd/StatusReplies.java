@@ -34,7 +34,7 @@ final class StatusReplies {
         wanted.add(i);
       }
     }
-    boolean known = (header.flags() & ~(Command.ONE_EXTENT | Command.PAYLOAD)) == 0;
+    boolean known = (header.flags() & ~(Command.FUA | Command.ONE_EXTENT | Command.PAYLOAD)) == 0;
     if (!known
         || wanted.isEmpty()
         || length <= 0

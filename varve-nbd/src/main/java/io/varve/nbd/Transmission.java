@@ -22,8 +22,6 @@ final class Transmission {
   /// A client that sends more than this for one request is not served any more.
   private static final long MOST_SKIPPED = 1L << 32;
 
-  private static final int CHANGE_FLAGS = Command.FUA | Command.PAYLOAD;
-
   private final Session session;
   private final Export export;
   private final Input in;
@@ -46,15 +44,16 @@ final class Transmission {
       Wire wire,
       Gates.Gate gate,
       Executor workers,
-      ServerOptions options) {
+      ServerOptions options,
+      MemoryBudget.Account memory) {
     this.session = session;
     this.export = session.export();
     this.in = in;
-    this.replies = new Replies(wire, session, options.bufferBytes());
+    this.replies = new Replies(wire, session, options.bufferBytes(), memory);
     this.gate = gate;
     this.options = options;
     this.blockMask = export.blockSizes().minimum() - 1;
-    this.aside = new Aside(export, replies, workers, options.notices());
+    this.aside = new Aside(export, replies, workers, options.notices(), memory);
     this.status = new StatusReplies(session, replies);
     this.resizes = new ResizeReplies(export, replies, gate, aside::numberOf);
   }
@@ -71,7 +70,7 @@ final class Transmission {
     try {
       while (in.need(length, this::answerAndRest)) {
         if (!header.decode(in.bytes(), extended)) {
-          throw new ProtocolException("a request does not begin as one");
+          throw new ProtocolException("invalid request magic");
         }
         if (header.command() == Command.DISCONNECT) {
           return;
@@ -80,7 +79,7 @@ final class Transmission {
         served++;
       }
     } finally {
-      aside.finish();
+      aside.awaitIdle();
     }
   }
 
@@ -97,7 +96,7 @@ final class Transmission {
   private void serve() throws IOException {
     long payload = header.payload(session.extended());
     if (payload < 0 || payload > MOST_SKIPPED) {
-      throw new ProtocolException("a request with %d bytes of data".formatted(payload));
+      throw new ProtocolException("invalid request payload of %d bytes".formatted(payload));
     }
     if (header.command() == Command.BLOCK_STATUS) {
       status.serve(header, in, this::answer);
@@ -132,13 +131,13 @@ final class Transmission {
     int known =
         switch (header.command()) {
           case Command.READ -> session.structured() ? Command.DONT_FRAGMENT : 0;
-          case Command.WRITE -> CHANGE_FLAGS;
-          case Command.TRIM -> Command.FUA;
-          case Command.WRITE_ZEROES -> Command.FUA | Command.NO_HOLE | Command.FAST_ZERO;
-          case Command.FLUSH, Command.CACHE -> 0;
+          case Command.WRITE -> Command.PAYLOAD;
+          case Command.WRITE_ZEROES -> Command.NO_HOLE | Command.FAST_ZERO;
+          case Command.TRIM, Command.FLUSH, Command.CACHE -> 0;
           default -> -1;
         };
-    if (known < 0 || (header.flags() & ~known) != 0) {
+    // The specification requires that FUA is accepted on every command.
+    if (known < 0 || (header.flags() & ~(known | Command.FUA)) != 0) {
       return ErrorNumber.EINVAL;
     }
     if (header.command() == Command.FLUSH) {
@@ -171,41 +170,83 @@ final class Transmission {
       return;
     }
     boolean parts = session.structured() && !header.has(Command.DONT_FRAGMENT);
-    int most = parts ? replies.mostData() : left;
     long at = header.offset();
     while (left > 0) {
-      int part = Math.min(left, most);
-      if (!readPart(at, part, part == left)) {
+      int part = replies.fit(parts ? Math.min(left, replies.mostData()) : left);
+      if (part < left) {
+        part = Math.max(part & ~blockMask, blockMask + 1);
+      }
+      if (part < left && !parts) {
+        stream(part);
         return;
       }
+      if (!readPart(at, part)) {
+        return;
+      }
+      replies.dataDone(header.cookie(), header.offset(), at, part, part == left);
       at += part;
       left -= part;
     }
   }
 
-  /// False if it failed, which the client has been told.
-  private boolean readPart(long at, int length, boolean last) throws IOException {
-    ByteBuffer data;
-    try {
-      data = replies.data(length);
-    } catch (OutOfMemoryError _) {
-      fail(ErrorNumber.ENOMEM);
-      return false;
+  /// Reads into the reply buffer. Returns false after sending an error.
+  private boolean readPart(long at, int length) throws IOException {
+    int error = read(at, replies.data(length));
+    if (error != 0) {
+      replies.dataFailed(length);
+      fail(error);
     }
+    return error == 0;
+  }
+
+  /// Returns the error, 0 for none.
+  private int read(long at, ByteBuffer data) {
+    int length = data.remaining();
     long pass = gate.enter();
     long start = System.nanoTime();
     try {
       export.read(at, data);
       aside.sawRead(length, System.nanoTime() - start);
+      return 0;
     } catch (IOException | RuntimeException e) {
-      replies.dataFailed(length);
-      fail(aside.numberOf(e));
-      return false;
+      return aside.numberOf(e);
     } finally {
       gate.leave(pass);
     }
-    replies.dataDone(header.cookie(), header.offset(), at, length, last);
-    return true;
+  }
+
+  /// Sends a read as one reply through a buffer that is too small for it.
+  private void stream(int part) throws IOException {
+    // No other reply may come between the parts.
+    aside.awaitIdle();
+    int total = (int) header.length();
+    if (!readPart(header.offset(), part)) {
+      return;
+    }
+    replies.firstPartDone(header.cookie(), header.offset(), part, total);
+    int error = 0;
+    for (int done = part; done < total; done += part) {
+      int length = Math.min(part, total - done);
+      ByteBuffer data = replies.nextPart(length);
+      if (error == 0) {
+        error = read(header.offset() + done, data);
+      }
+      if (error != 0 && !session.structured()) {
+        // The header has reported success. The specification requires a disconnect.
+        throw new IOException(
+            "a read failed after its reply had begun: " + ErrorNumber.reason(error));
+      }
+      if (error != 0) {
+        data.clear().put(new byte[length]);
+      }
+      replies.partDone(length);
+    }
+    if (error != 0) {
+      fail(error);
+    } else if (session.structured()) {
+      replies.noData(header.cookie(), header.offset());
+    }
+    replies.send();
   }
 
   private void write() throws IOException {
@@ -213,9 +254,11 @@ final class Transmission {
     int left = (int) header.length();
     int failed = 0;
     while (left > 0) {
-      int part = left;
-      if (left > in.most()) {
-        part = in.most() - (int) ((at + in.most()) % PART_ALIGNMENT);
+      int part = in.fit(left);
+      if (part < left) {
+        int size = Math.max(part, 2 * (blockMask + 1));
+        int alignment = Math.min(PART_ALIGNMENT, Integer.highestOneBit(size / 2));
+        part = Math.min(left, size - (int) ((at + size) % alignment));
       }
       in.require(part, this::answer);
       ByteBuffer bytes = in.bytes();

@@ -97,7 +97,8 @@ class BufferGrowthTest {
   }
 
   private Replies replies() {
-    return new Replies(wire, new Session("disk", null, false, false, List.of()), MOST);
+    return new Replies(
+        wire, new Session("disk", null, false, false, List.of()), MOST, MemoryBudget.unlimited());
   }
 
   /// Gathers the replies to reads of the content, sends them, and compares what has left.

@@ -91,6 +91,16 @@ class HostileClientTest {
   }
 
   @Test
+  void fuaIsAcceptedOnEveryCommand() throws IOException {
+    try (RawPeer peer = RawPeer.withDisk(served.socket, "disk")) {
+      assertThat(peer.error(Command.FLUSH, Command.FUA, 0, 0)).isZero();
+      assertThat(peer.error(Command.CACHE, Command.FUA, 0, 512)).isZero();
+      assertThat(peer.error(Command.TRIM, Command.FUA, 0, 512)).isZero();
+      assertThat(peer.error(Command.READ, Command.FUA, 0, 512)).isZero();
+    }
+  }
+
+  @Test
   void optionsThatMakeNoSenseAreRefusedOneByOne() throws IOException {
     try (RawPeer peer = RawPeer.greeted(served.socket)) {
       peer.option(99, new byte[10]);

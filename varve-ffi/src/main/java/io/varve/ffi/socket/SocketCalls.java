@@ -33,7 +33,7 @@ final class SocketCalls implements AutoCloseable {
   private final MemorySegment result = arena.allocate(ROOM, Long.BYTES);
   private final MemorySegment length = arena.allocate(JAVA_INT);
 
-  private static MethodHandle link(String function, MemoryLayout... arguments) {
+  static MethodHandle link(String function, MemoryLayout... arguments) {
     Linker linker = Linker.nativeLinker();
     return linker.downcallHandle(
         linker.defaultLookup().findOrThrow(function), FunctionDescriptor.of(JAVA_INT, arguments));

@@ -63,6 +63,7 @@ final class ServeOptions {
   @Nullable String certificates;
   @Nullable String tlsHost;
   boolean fork;
+  boolean activated;
   @Nullable String pidFile;
 
   private ServeOptions() {}
@@ -228,7 +229,36 @@ final class ServeOptions {
     throw new ImgException("Invalid " + what + " '" + text + "'");
   }
 
+  /// The number of sockets that a service manager has passed to this process.
+  private static long passedSockets() {
+    String count = System.getenv("LISTEN_FDS");
+    boolean own = String.valueOf(ProcessHandle.current().pid()).equals(System.getenv("LISTEN_PID"));
+    return own && count != null && count.matches("[0-9]{1,9}") ? Long.parseLong(count) : 0;
+  }
+
+  private void takeActivation() throws ImgException {
+    long sockets = passedSockets();
+    activated = sockets > 0 || Fork.hasInheritedSocket();
+    if (!activated) {
+      return;
+    }
+    String conflict =
+        socket != null
+            ? "Unix socket"
+            : host != null ? "The interface" : port != null ? "TCP port number" : null;
+    if (conflict != null) {
+      throw new ImgException(conflict + " can't be set when using socket activation");
+    }
+    if (task == Task.LIST) {
+      throw new ImgException("List mode is incompatible with socket activation");
+    }
+    if (sockets > 1) {
+      throw new ImgException("qemu-nbd does not support socket activation with LISTEN_FDS > 1");
+    }
+  }
+
   private void finish(List<String> operands) throws ImgException {
+    takeActivation();
     if (socket != null && (host != null || port != null)) {
       throw new ImgException("Unix socket can't be used with a port or an address");
     }
@@ -247,9 +277,6 @@ final class ServeOptions {
     }
     if (load != null && snapshot) {
       throw new ImgException("'-s' and '-l' are mutually exclusive");
-    }
-    if (System.getenv("LISTEN_FDS") != null) {
-      throw new ImgException("Socket activation is not supported: name a socket with '-k'");
     }
     image = operands.getFirst();
   }

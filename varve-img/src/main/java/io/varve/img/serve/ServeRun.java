@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.serve;
 
+import io.varve.ffi.socket.ActivatedSocket;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
 import io.varve.img.open.Failures;
@@ -23,6 +24,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /// One run of `qemu-nbd`.
 public final class ServeRun {
@@ -47,8 +49,11 @@ public final class ServeRun {
       case VERSION -> HelpText.version(console);
       case LIST -> console.out().print(list(options));
       case SERVE -> {
+        if (options.activated && !Fork.isServer()) {
+          ActivatedSocket.moveToStandardInput();
+        }
         if (options.fork && !Fork.isServer()) {
-          return Fork.start(console);
+          return Fork.start(console, options.activated);
         }
         serve(options);
       }
@@ -79,8 +84,9 @@ public final class ServeRun {
   private void serve(ServeOptions options) throws ImgException, IOException {
     ServerOptions limits = limits(options);
     try (ServedImage image = ServedImage.open(images, options);
-        NbdServer server = NbdServer.start(limits, Exports.one(options.export, image.export()))) {
-      Thread end = new Thread(() -> end(server, image, options));
+        ActivatedSocket passed = options.activated ? ActivatedSocket.ofStandardInput() : null;
+        NbdServer server = start(limits, Exports.one(options.export, image.export()), passed)) {
+      Thread end = new Thread(() -> end(server, passed, image, options));
       Runtime.getRuntime().addShutdownHook(end);
       if (options.pidFile != null) {
         Path file = console.resolve(options.pidFile);
@@ -91,6 +97,13 @@ public final class ServeRun {
       endsByItself(end);
     }
     deletePidFile(options);
+  }
+
+  private static NbdServer start(
+      ServerOptions limits, Exports exports, @Nullable ActivatedSocket passed) throws IOException {
+    return passed == null
+        ? NbdServer.start(limits, exports)
+        : NbdServer.start(limits, exports, passed.channel());
   }
 
   private static void waitForClients(NbdServer server, boolean persistent) {
@@ -133,8 +146,10 @@ public final class ServeRun {
   }
 
   /// A signal ends the program: everything is written, and the image closed.
-  private void end(NbdServer server, ServedImage image, ServeOptions options) {
+  private void end(
+      NbdServer server, @Nullable ActivatedSocket passed, ServedImage image, ServeOptions options) {
     try (image;
+        passed;
         server) {
       deletePidFile(options);
     } catch (IOException e) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd.protocol;
 
-/// What a request asks for, and how.
+/// The commands and their flags. [#FUA] is accepted on every command, and ignored on those that do
+/// not list it.
 ///
 /// | command | flags that it knows | data after the header |
 /// |---|---|---|
