@@ -18,6 +18,8 @@ import java.util.Set;
 /// for it: the list of all locks in `/proc/locks` is read in pieces, misses some, and tells no
 /// locks of other hosts.
 public final class OtherReaders {
+  private static final int SCANS = 3;
+
   private OtherReaders() {}
 
   /// True if a process other than this one reads the image. In doubt, as where this user may not
@@ -40,13 +42,24 @@ public final class OtherReaders {
     return image.readElsewhere();
   }
 
-  /// True if a process reads this image, and has none of these others locked: it reads through an
-  /// overlay that nobody here knows. Processes that this user may not look at are passed over.
+  /// True if a process reads this image and has none of `others` locked, so that it reads through
+  /// an overlay that the caller does not know. A lock whose holder this process cannot see counts
+  /// as such a reader: that of another user, another PID namespace or another host.
   public static boolean anyBeside(Path image, List<Path> others) throws IOException {
-    if (!any(image)) {
-      return false;
+    // A reader that comes or goes during a scan looks hidden, but not in every scan.
+    for (int scan = 0; scan < SCANS; scan++) {
+      if (!any(image)) {
+        return false;
+      }
+      LockHolders holders = LockHolders.scan(FileKey.of(image));
+      if (holders.explainsAllReaders()) {
+        return anyWithout(new HashSet<>(holders.processes()), others);
+      }
     }
-    Set<Path> readers = new HashSet<>(LockHolders.processes(FileKey.of(image)));
+    return true;
+  }
+
+  private static boolean anyWithout(Set<Path> readers, List<Path> others) throws IOException {
     for (Path other : others) {
       if (!readers.isEmpty() && Files.exists(other)) {
         readers.removeAll(LockHolders.processes(FileKey.of(other)));

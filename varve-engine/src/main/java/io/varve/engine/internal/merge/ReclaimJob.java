@@ -160,8 +160,9 @@ public final class ReclaimJob implements JobKind {
         family.layers().stream().filter(row -> layer.id().equals(row.parent())).toList();
     if (site.isReadBeside(layer, above)) {
       throw new JobWaitException(
-          "a program reads %s through an overlay that is not in the pool"
-              .formatted(site.file(layer)));
+          site.file(layer)
+              + " is read through an overlay outside the pool, or by a process that Varve may not"
+              + " inspect (that needs root with CAP_SYS_PTRACE)");
     }
   }
 
@@ -216,7 +217,8 @@ public final class ReclaimJob implements JobKind {
   private static void punch(JobRun job, Dead dead) throws IOException {
     FileStorage file = LayerFiles.unfrozen(job.site().file(dead.layer()), LockMode.NONE);
     long before = file.allocatedBytes();
-    try (Qcow2Layer layer = LayerFiles.openToReorganize(file, LayerFiles.readWrite().withRequireWhole(true))) {
+    try (Qcow2Layer layer =
+        LayerFiles.openToReorganize(file, LayerFiles.readWrite().withRequireWhole(true))) {
       LayerFiles.requireLayer(layer, dead.layer().id());
       for (int i = 0; i < dead.ranges().size(); i += 2) {
         long end = Math.min(dead.ranges().get(i + 1), layer.size());

@@ -66,7 +66,7 @@ public record PoolSite(PoolRow row) {
 
   /// True if a program reads a layer through an overlay that is not in the pool: it has none of the
   /// layers open that stand on this one. A Varve with a long chain open may have neither, and locks
-  /// the pool.
+  /// the pool. A reader that this process cannot inspect counts too.
   public boolean isReadBeside(LayerRow layer, List<LayerRow> above) throws IOException {
     List<Path> known = new ArrayList<>(above.stream().map(this::file).toList());
     known.add(root().resolve(PoolLocks.LOCK_FILE));
