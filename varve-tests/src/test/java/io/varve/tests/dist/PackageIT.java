@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.cli.demo.BootSector;
+import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.tests.Checkout;
@@ -46,7 +47,8 @@ class PackageIT {
         """
         mkdir -p root/var/lib/dpkg/info root/var/lib/dpkg/updates
         touch root/var/lib/dpkg/status root/var/lib/dpkg/available
-        dpkg --root="$PWD/root" --force-not-root --force-depends --log=dpkg.log -i packages/*.deb
+        dpkg --root="$PWD/root" --force-not-root --force-depends --force-script-chrootless \\
+          --log=dpkg.log -i packages/*.deb
         mkdir 'any where' && tar -C 'any where' -xf packages/*.tar.gz
         """,
         true);
@@ -137,49 +139,58 @@ class PackageIT {
             systemd-analyze verify --man=no units/* 2>&1
             """,
             true);
-    assertThat(found).doesNotContain("varve-upkeep");
+    assertThat(found).doesNotContain("varve-upkeep", "varve-serve");
   }
 
-  /// A machine of its own, with the package on top of this system's programs: systemd starts, its
-  /// clock comes round, and a snapshot is there.
+  /// In a container that boots systemd: the maintainer scripts, the timer, and what the commands
+  /// need under the restrictions of the units (ssh, block devices, another user's QEMU).
   @Test
-  void takesSnapshotsByTheClockOfSystemd() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a machine");
-    assumeTrue(
-        Files.exists(Path.of("/usr/bin/systemd-nspawn")) || "true".equals(System.getenv("CI")),
-        "systemd-nspawn is not installed");
-    String log =
-        run(
-            """
-            mkdir -p machine/{dev,proc,root,run,srv,sys,tmp,usr,var/{lib,log/journal}}
-            units=machine/etc/systemd/system
-            mkdir -p $units/varve-upkeep.timer.d
-            for link in bin sbin lib lib64; do ln -s usr/$link machine/$link; done
-            cp /etc/os-release machine/etc/
-            : >machine/etc/machine-id
-            echo root:x:0:0::/root:/bin/sh >machine/etc/passwd
-            echo root:x:0: >machine/etc/group
-            # As the unit advises for schedules that are closer.
-            printf '[Timer]\nOnCalendar=*:*:0/5\n' >$units/varve-upkeep.timer.d/often.conf
-            printf '[Unit]\nRequires=varve-upkeep.timer\n' >$units/test.target
+  void unitsAllowWhatTheirCommandsNeed() throws Exception {
+    assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a container");
+    requireTool("systemd-nspawn");
+    Path given = Files.createDirectories(folder.resolve("container"));
+    Path scripts = Checkout.root().resolve("varve-tests/src/test/resources/hours");
+    Files.copy(scripts.resolve("machine"), given.resolve("machine"));
+    Files.copy(scripts.resolve("units.sh"), given.resolve("guide.sh"));
+    try (LoopDevice device = LoopDevice.require(given.resolve("lun"), 16 << 20)) {
+      String log =
+          run(
+              """
+              ln packages/*.deb container/
+              printf '%%d %%d' $(stat -c '0x%%t 0x%%T' %s) >container/device
+              timeout 280 bash container/machine container >boot.log 2>&1 || true
+              cat container/log || cat boot.log
+              """
+                  .formatted(device.path()),
+              true);
+      assertThat(log).endsWith("the units work\n");
+    }
+  }
 
-            in=(timeout 120 systemd-nspawn -q -D "$PWD/machine" --register=no --keep-unit
-              --private-network --overlay-ro="/usr:$PWD/root/usr:/usr")
-            "${in[@]}" varve pool create main /srv/varve
-            "${in[@]}" varve disk create main/shop 1G
-            "${in[@]}" varve schedule set main --keep 24h
-            "${in[@]}" --boot systemd.unit=test.target >boot.log 2>&1 &
-            for i in $(seq 90); do
-              sleep 1
-              journalctl -D machine/var/log/journal -o cat -u varve-upkeep.service >log 2>&1 || true
-              ! grep -q Finished log || break
-            done
-            kill $!
-            wait $! || true
-            cat log
-            """,
-            false);
-    assertThat(log).contains("main/shop: took @auto-", "1 taken").doesNotContain("Failed");
+  @Test
+  void lintianFindsNoError() throws Exception {
+    requireTool("lintian");
+    String found = run("lintian --no-cfg --fail-on none --no-override packages/*.deb", true);
+    assertThat(found.lines()).noneMatch(line -> line.startsWith("E: "));
+  }
+
+  @Test
+  void bothPackagesHaveTheLicencesOfWhatTheyBundle() throws Exception {
+    Path tar = folder.resolve("any where/varve-" + version(program));
+    for (Path doc : List.of(tar, folder.resolve("root/usr/share/doc/varve"))) {
+      assertThat(doc.resolve("copyright")).content().contains("Files: runtime/*", "zstd-jni");
+      assertThat(run("cat '" + doc + "'/licenses/*/*", false))
+          .contains("Legion of the Bouncy Castle", "QOS.ch", "Apache HttpComponents", "Crawshaw");
+    }
+    for (Path home : List.of(tar, folder.resolve("root/usr/lib/varve"))) {
+      assertThat(home.resolve("runtime/legal/java.sql/LICENSE")).content().contains("CLASSPATH");
+    }
+  }
+
+  private static void requireTool(String name) {
+    assumeTrue(
+        Files.exists(Path.of("/usr/bin", name)) || "true".equals(System.getenv("CI")),
+        name + " is not installed");
   }
 
   private static String version(Path program) throws IOException {

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+# Installs the .deb in a container with systemd (see "machine"), and runs commands under the
+# restrictions of its units. /given/device has the major and minor number of a free block device.
+set -eEuo pipefail
+trap 'printf "units: line %s failed: %s\n" $LINENO "$BASH_COMMAND" >&2; journalctl -o cat -u "varve-*" >&2' ERR
+cd
+
+await() {
+  local deadline=$((SECONDS + 200))
+  until "$@"; do
+    [ $SECONDS -lt $deadline ]
+    sleep 0.1
+  done
+}
+has() { grep -E -- "$1" <<<"$2" >/dev/null; }
+show() { systemctl show --value -p "$2" "$1"; }
+api() { curl -sS --fail-with-body --unix-socket /run/varve/varve-api.sock "http://varve/api/v1/$1" -d "$2"; }
+nas() { varve --home /srv/nas/home "$@"; }
+
+# Container images forbid maintainer scripts to start and stop services.
+rm -f /usr/sbin/policy-rc.d
+dpkg --no-triggers --force-unsafe-io -i /given/*.deb
+[ "$(show varve-serve ActiveState) $(show varve-upkeep.timer ActiveState)" = 'inactive inactive' ]
+for unit in libvirtd virtqemud libvirt-guests; do
+  has "\b$unit.service" "$(show varve-upkeep After)"
+  has "\b$unit.service" "$(show varve-serve Before)"
+done
+# Any DeviceAllow, even an implied one, denies all other devices. Not every container enforces that.
+for unit in varve-serve varve-upkeep; do
+  [ "$(show $unit DevicePolicy)$(show $unit DeviceAllow)" = auto ]
+done
+
+# A second home receives replicas through ssh on the container's own loopback interface.
+mkdir -p .ssh /run/sshd
+ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
+ssh-keygen -q -t ed25519 -N '' -f host-key
+echo "nas $(<host-key.pub)" >.ssh/known_hosts
+echo "restrict,command=\"varve --home /srv/nas/home disk receive main\" $(<.ssh/id_ed25519.pub)" >.ssh/authorized_keys
+/usr/sbin/sshd -f /dev/null -h "$PWD/host-key" -o ListenAddress=127.0.0.1 -o UsePAM=yes
+nas pool create main /srv/nas/pool
+
+# A disk on a block device, and one that a QEMU of another user has open.
+mknod /dev/lun b $(</given/device)
+varve pool create san /dev/lun --kind external
+varve disk create san/db 1M --format-device --yes
+varve pool create main /srv/varve
+varve disk create main/shop 16M
+varve disk write shop 0 --pattern 1 --length 8M
+varve snapshot create shop@old
+varve disk write shop 0 --pattern 2 --length 64K
+varve snapshot create shop@new
+install -d -o nobody /run/vm
+chown -R nobody /srv/varve/layers
+setpriv --reuid=nobody --regid=nogroup --clear-groups qemu-system-x86_64 -accel tcg -m 16 -S -nodefaults \
+  -display none -daemonize -pidfile /run/vm/pid -qmp unix:/run/vm/qmp,server=on,wait=off \
+  -drive "file=$(varve disk path shop),format=qcow2,if=virtio"
+varve vm add shop --qmp /run/vm/qmp
+varve disk send main/shop nas:main --follow --no-snapshot
+# This merge runs only if upkeep can see that the VM is the layer's only reader.
+varve snapshot delete shop@old --background --yes
+has merge "$(varve job list -H)"
+varve schedule set pool:main --keep 24h --stop-at 100%
+varve schedule set pool:san --keep 24h --stop-at 100%
+
+mkdir /etc/systemd/system/varve-upkeep.timer.d
+printf '[Timer]\nOnCalendar=\nOnActiveSec=0\nAccuracySec=1ms\n' >/etc/systemd/system/varve-upkeep.timer.d/now.conf
+systemctl enable --now varve-upkeep.timer
+upkeep_has_run() { [ "$(show varve-upkeep ExecMainExitTimestampMonotonic)" != 0 ]; }
+await upkeep_has_run
+[ "$(show varve-upkeep ExecMainStatus)" = 0 ]
+has 'san/db@auto-' "$(varve snapshot find -H san/db)"
+has 'main/shop@auto-' "$(nas snapshot find -H)"
+[ -z "$(varve job list -H)" ]
+
+systemctl enable --now varve-serve
+api pools/main/disks/shop/snapshots '{"name":"api"}'
+api copies '{"what":"main/shop","to":"nas:main","noSnapshot":true}'
+has 'main/shop@api' "$(nas snapshot find -H)"
+api pools/san/disks/db/snapshots '{"name":"api"}'
+
+# An upgrade restarts the server. Removal stops the units, and even a purge keeps all data.
+server=$(show varve-serve MainPID)
+/var/lib/dpkg/info/varve.postinst configure 0.0.1
+[ "$(show varve-serve ActiveState)" = active ]
+[ "$(show varve-serve MainPID)" != "$server" ]
+touch /usr/lib/varve/start/log
+dpkg --no-triggers --purge varve
+[ "$(show varve-serve ActiveState) $(show varve-upkeep.timer ActiveState)" = 'inactive inactive' ]
+[ ! -e /usr/lib/varve ]
+[ -z "$(find /etc/systemd/system -type l -name 'varve-*')" ]
+[ -s /var/lib/varve/catalog.db ]
+[ -s /srv/varve/varve-books ]
+echo 'the units work'
