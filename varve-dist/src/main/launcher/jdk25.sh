@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced, not run: finds a JDK 25 and sets VARVE_JDK to its folder.
-# Never trusts a folder's name: the file "release" says what a JDK is.
+# The version is read from the JDK's "release" file, not from its folder name.
 
 # is_jdk25 FOLDER
 is_jdk25() {
   [ -x "$1/bin/java" ] && [ -r "$1/release" ] && grep -q '^JAVA_VERSION="25[".]' "$1/release"
 }
 
-# find_jdk25: sets VARVE_JDK, or says what is missing and returns 1.
+# find_jdk25: sets VARVE_JDK, or prints an error and returns 1.
 find_jdk25() {
   local candidate java looked=""
   if [ -n "${VARVE_JDK:-}" ] && is_jdk25 "$VARVE_JDK"; then return 0; fi
@@ -29,10 +29,10 @@ find_jdk25() {
   done
   looked+="  /usr/lib/jvm/*, /opt/*, ~/.sdkman/candidates/java/*"
   cat >&2 <<MESSAGE
-varve: JDK 25 is missing: Varve runs on Java 25 and on no other version.
-Looked at:
+varve: JDK 25 not found. Varve requires exactly this version.
+Searched:
 $looked
-Cure: install one (for example: apt-get install temurin-25-jdk), or set JAVA_HOME to one.
+Install a JDK 25, such as Eclipse Temurin, or set JAVA_HOME to an installed one.
 MESSAGE
   return 1
 }

@@ -192,14 +192,14 @@ public final class DiskServer implements Closeable {
     if (!left.isAnyLeft()) {
       return;
     }
-    try (ServerLock _ = ServerLock.take(last, "End it, then start this one.")) {
+    try (ServerLock _ = ServerLock.take(last, "Stop that server, then retry.")) {
       if (!PutBacks.prepare(varve, left, options.log()).run()) {
         throw new BusyException(
             ProblemCode.BUSY,
-            "clients of the last server had written what cannot be put back yet",
-            "Start the server with the folder that it had: varve serve --listen " + last + ".");
+            "the previous server's unflushed writes cannot be replayed yet",
+            "Start the server with its previous directory: varve serve --listen " + last + ".");
       }
-      // Nobody comes back to a socket that has gone.
+      // No client reconnects to the old socket.
       left.forgetAll();
     }
   }
@@ -208,11 +208,11 @@ public final class DiskServer implements Closeable {
   private record Locks(ServerLock home, ServerLock folder) implements Closeable {
     static Locks take(ServeOptions options) throws IOException {
       ServerLock home =
-          ServerLock.take(options.home(), "Let it have more disks: varve attach DISK.");
+          ServerLock.take(options.home(), "Add disks to the running server: varve attach DISK.");
       try {
         return new Locks(
             home,
-            ServerLock.take(options.folder(), "Give this one a folder of its own: --listen DIR."));
+            ServerLock.take(options.folder(), "Choose another socket directory: --listen DIR."));
       } catch (IOException | RuntimeException e) {
         home.close();
         throw e;

@@ -32,8 +32,7 @@ final class ServerLock implements Closeable {
         FileChannel.open(folder.resolve(FILE), StandardOpenOption.WRITE, StandardOpenOption.CREATE);
     if (tryLock(file) == null) {
       file.close();
-      throw new BusyException(
-          ProblemCode.BUSY, "a server runs already, and has the folder " + folder, cure);
+      throw new BusyException(ProblemCode.BUSY, "another server is already using " + folder, cure);
     }
     return new ServerLock(file);
   }

@@ -35,7 +35,7 @@ class ServerPlacesIT {
     try (ServerBed bed = new ServerBed(folder)) {
       assertThatThrownBy(() -> bed.another(bed.home, folder.resolve("other")))
           .isInstanceOf(BusyException.class)
-          .hasMessageContaining("a server runs already");
+          .hasMessageContaining("another server is already using");
       bed.end();
       bed.another(bed.home, folder.resolve("other")).close();
     }

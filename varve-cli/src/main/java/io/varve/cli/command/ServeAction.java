@@ -17,22 +17,21 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve serve`: gives disks to VMs for as long as it runs.
+/// `varve serve`: runs the NBD and API server.
 @Command(
     name = "serve",
     description = {
-      "Gives disks to VMs, over NBD on a unix socket, until it is stopped.",
-      "A disk is read as fast with a thousand snapshots behind it as with one. Every other command",
-      "works as always, also on disks that a VM has open.",
+      "Serves disks to VMs over NBD, and the HTTP API.",
+      "Runs until it is stopped, and listens only on unix sockets. Reads stay fast on long backing",
+      "chains. All other commands keep working, also on disks that a VM has open.",
       "",
-      "It serves what it served before, and what the words name: a disk, all disks of a pool, or",
-      "those that a pattern matches (* is anything, ? one character). Further ones come and go"
-          + " with",
-      "'varve attach' and 'varve detach'. A VM waits while the server starts anew.",
+      "The server exports the disks that it exported before, and those that the arguments name: a",
+      "disk, all disks of a pool, or those that match a pattern (* and ?). Use 'varve attach' and",
+      "'varve detach' to add and remove exports while it runs. VMs reconnect after a restart.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  varve serve                # what was attached before",
+      "  varve serve                # the disks attached before",
       "  varve serve main           # all disks of the pool main",
       "  varve serve 'main/web-*'",
       "  systemctl enable --now varve-serve",
@@ -41,21 +40,21 @@ final class ServeAction extends Action {
   @Parameters(
       arity = "0..*",
       paramLabel = "DISK|POOL|PATTERN",
-      description = "serve these too, now and after the next start")
+      description = "also export these, now and after restarts")
   List<String> words = new ArrayList<>();
 
   @Option(
       names = "--listen",
       paramLabel = "DIR",
       description =
-          "folder of the sockets (else /run/varve, or varve in $$XDG_RUNTIME_DIR; with a --home of"
-              + " your own its folder run)")
+          "directory of the sockets (default: /run/varve or $$XDG_RUNTIME_DIR/varve; with --home,"
+              + " its subdirectory run)")
   @Nullable Path folder;
 
   @Option(
       names = "--group",
       paramLabel = "GROUP",
-      description = "users whose QEMU may connect too, such as libvirt-qemu")
+      description = "also let members of this group connect, such as libvirt-qemu")
   @Nullable String group;
 
   @Override
@@ -78,16 +77,16 @@ final class ServeAction extends Action {
       Runtime.getRuntime().addShutdownHook(hook);
       log(
           session,
-          "serves %s at %s".formatted(Count.of(server.places().list().size(), "disk"), sockets));
+          "serving %s at %s".formatted(Count.of(server.places().list().size(), "disk"), sockets));
       server.ready();
       asked.await();
-      log(session, "ends");
+      log(session, "stopping");
     } finally {
       ended.countDown();
     }
   }
 
-  /// The JVM is told to end: what clients have written is flushed before.
+  /// Shutdown hook: delays the exit until the server has flushed its disks.
   private static void end(CountDownLatch asked, CountDownLatch ended) {
     asked.countDown();
     try {
