@@ -19,23 +19,23 @@ import java.util.Objects;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// Completion for the shell. The commands stand in the script, names are looked up by it.
+/// Shell completion. The script contains the commands, and looks up names when it runs.
 @Command(
     name = "completion",
     description = {
-      "Prints a script that completes what you type. It knows commands, options, and the names of",
-      "pools, disks, snapshots, VMs and jobs. The packages install it.",
+      "Prints a shell completion script. It completes commands, options, and the names of pools,",
+      "disks, snapshots, VMs and jobs. The packages install it for bash, zsh and fish.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  source <(varve completion)      # in ~/.bashrc or ~/.zshrc makes it permanent",
+      "  source <(varve completion)      # add this to ~/.bashrc or ~/.zshrc",
       "  varve completion fish",
     })
 final class CompletionAction extends Action {
   @Parameters(
       arity = "0..1",
       paramLabel = "SHELL",
-      description = "bash (which zsh reads too), zsh or fish (default: bash)")
+      description = "bash, zsh or fish (default: bash, which also works in zsh)")
   String shell = "bash";
 
   @Override
@@ -56,7 +56,7 @@ final class CompletionAction extends Action {
                   + part("fish.fish");
           default ->
               throw new UsageException(
-                  "there is no completion for '" + shell + "'", "name bash, zsh or fish");
+                  "unsupported shell '" + shell + "'", "specify bash, zsh or fish");
         };
     session.answer(
         Map.of("shell", shell, "script", script), script.stripTrailing().lines().toList());
@@ -76,12 +76,13 @@ final class CompletionAction extends Action {
     }
   }
 
-  /// What the script cannot read by itself: where the pools are, and what lies on external storage.
+  /// Prints what the script cannot read itself: pool paths, and the contents of external storage.
   private static void names(Session session) {
     List<String> lines = new ArrayList<>();
     for (PoolView pool : session.varve().pools().list()) {
       boolean virtual = pool.kind() == PoolKind.VIRTUAL;
       add(lines, "pool", pool.name(), virtual ? pool.path().toString() : "");
+      // An unreachable pool offers no names; `pool list` reports its problem.
       if (virtual || pool.problem() != null) {
         continue;
       }

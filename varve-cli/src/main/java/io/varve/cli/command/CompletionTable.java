@@ -15,8 +15,8 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/// What each command takes, as a function of the shell: for `snapshot create`, say, the words that
-/// can follow it, its options (`--kind=auto,storage,compute`), and the kind of name at each place.
+/// Generates a shell function that describes each command: its subcommands, its options
+/// (`--kind=auto,storage,compute`), and the kind of name at each position.
 final class CompletionTable {
   private final StringBuilder text = new StringBuilder();
 
@@ -32,7 +32,7 @@ final class CompletionTable {
     return table.text.toString();
   }
 
-  /// @param names what leads to the command, in every spelling
+  /// @param names the path of the command, with every combination of aliases
   private void add(CommandSpec spec, List<String> names) {
     Set<CommandSpec> below = new LinkedHashSet<>();
     spec.subcommands().values().forEach(sub -> below.add(sub.getCommandSpec()));
@@ -81,7 +81,7 @@ final class CompletionTable {
         .collect(Collectors.joining(" "));
   }
 
-  /// What can stand for an option's value or a parameter: words, or a kind of name.
+  /// The values of an option or parameter: a list of words, or a kind of name.
   private static String values(ArgSpec spec) {
     if (spec.completionCandidates() != null) {
       return StreamSupport.stream(spec.completionCandidates().spliterator(), false)

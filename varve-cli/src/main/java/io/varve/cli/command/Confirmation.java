@@ -8,8 +8,8 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/// Asks before something goes for good. Nobody there to answer, and no `--yes`: the verb is refused
-/// before it touches anything.
+/// Asks before a destructive change. Without a terminal and without `--yes`, the command is refused
+/// before it changes anything.
 final class Confirmation {
   private static final int LONGEST_ANSWER = 64;
 
@@ -18,25 +18,24 @@ final class Confirmation {
   /// Returns true if the user, or `--yes`, agrees; false if the user declines.
   ///
   /// @param what the change in one sentence, without a question mark, such as "Deletes shop@clean."
-  /// @throws UsageException if there is nobody to ask
+  /// @throws UsageException if there is no terminal
   static boolean given(Terminal terminal, boolean yes, String what) throws IOException {
     if (yes) {
       return true;
     }
     if (!terminal.tty().in() || !terminal.tty().err()) {
       throw new UsageException(
-          "this needs a yes, and standard input is not a terminal. " + what,
-          "add --yes if that is what you want");
+          "confirmation is required, but there is no terminal. " + what, "add --yes to confirm");
     }
     terminal.flush();
     terminal.err().println(what);
-    terminal.err().print("Go on? [y/N] ");
+    terminal.err().print("Continue? [y/N] ");
     terminal.err().flush();
     String answer = line(terminal.in()).strip().toLowerCase(Locale.ROOT);
     return answer.equals("y") || answer.equals("yes");
   }
 
-  /// Byte by byte: what follows the line belongs to the next reader.
+  /// Reads byte by byte, so that input after the line is not consumed.
   private static String line(InputStream in) throws IOException {
     byte[] bytes = new byte[LONGEST_ANSWER];
     int length = 0;

@@ -4,8 +4,7 @@ package io.varve.cli.command;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// A cure as it is printed. Where it ends with a command, no full stop follows: it would be copied
-/// and typed with it.
+/// Removes the full stop from a fix that ends with a command, so that it is not copied with it.
 final class CureText {
   private static final Pattern COMMAND_AT_THE_END =
       Pattern.compile("(.*: (?:varve|qemu-img|virsh) .*[^.])\\.", Pattern.DOTALL);

@@ -11,29 +11,28 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/// The main job on real input.
+/// The command line of [Demo].
 @Command(
     name = "demo",
     description = {
-      "Shows it all at work, in a temporary folder. A real ext4 file system with real files is"
-          + " made",
-      "into a disk, snapshotted both ways, changed, reverted, branched, cloned a hundred times and",
-      "deleted. Where QEMU is installed, a small guest is snapshotted while it writes. Prints time",
-      "and bytes of each step, measured in this run, and the verdicts of e2fsck, qemu-img check"
-          + " and",
-      "qemu-img compare. Needs e2fsprogs, no root; takes about half a minute and 1 GiB of room.",
-      "Ends with 0 if every verdict is good.",
+      "Runs a tour of Varve in a temporary directory. It imports an ext4 disk, takes storage and",
+      "compute snapshots, reverts and branches, creates 100 clones and deletes snapshots. If QEMU",
+      "is installed, it also snapshots a running guest. It prints the time and space of each step",
+      "and verifies the results with e2fsck, qemu-img check and qemu-img compare.",
+      "",
+      "Needs e2fsprogs and 1 GiB of free space, but not root. Takes about half a minute. Exits",
+      "with 0 if all checks pass.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve demo",
-      "  varve demo --dir /srv/try       # keeps everything there to look at",
+      "  varve demo --dir /srv/try       # keep the files for inspection",
     })
 final class DemoAction extends Action {
-  @Option(names = "--dir", paramLabel = "DIR", description = "works in DIR, and leaves it as it is")
+  @Option(names = "--dir", paramLabel = "DIR", description = "work in DIR and keep it")
   @Nullable Path dir;
 
-  @Option(names = "--keep", description = "leaves the temporary folder to look at")
+  @Option(names = "--keep", description = "keep the temporary directory")
   boolean keep;
 
   @Override

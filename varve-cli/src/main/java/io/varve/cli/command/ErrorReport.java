@@ -25,7 +25,7 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/// How an error leaves: two lines for people, one JSON object for programs, an exit code for both.
+/// Prints an error as two lines or as one JSON object, and chooses the exit code.
 final class ErrorReport {
   private static final Pattern INVALID_VALUE =
       Pattern.compile(
@@ -36,8 +36,7 @@ final class ErrorReport {
 
   private ErrorReport() {}
 
-  /// Reports `error` and returns its exit code. A reader of standard output who went away is no
-  /// error worth a word.
+  /// Reports `error` and returns its exit code. A broken pipe on standard output is not printed.
   static int of(Root root, Throwable error, String... arguments) {
     if (error instanceof ClosedOutputException closed) {
       if (closed.readerLeft() || root.outputLost) {
@@ -52,7 +51,7 @@ final class ErrorReport {
     try {
       terminal.flush();
     } catch (ClosedOutputException _) {
-      // What was not written has no reader; the error still has one.
+      // The command fails anyway, and the original error is the one to report.
     }
     Problem problem = Problem.of(error);
     boolean debug = root.debug || !terminal.variable("VARVE_DEBUG").isEmpty();
@@ -64,7 +63,7 @@ final class ErrorReport {
     return problem.exit();
   }
 
-  /// Arguments that no command takes.
+  /// Reports a parse error.
   static int misunderstood(Root root, ParameterException error, String[] arguments) {
     CommandLine at = error.getCommandLine();
     boolean json = asksForJson(arguments);
@@ -79,31 +78,31 @@ final class ErrorReport {
           case UnmatchedArgumentException unmatched -> unmatched(at, unmatched, see);
           case MissingParameterException _ when namesNoDisk(name, arguments) ->
               new UsageException(
-                  "the disk that is made of the image needs a name",
-                  "write: varve disk import NAME " + ShellWord.of(arguments[2]));
+                  "disk import needs a name for the new disk",
+                  "run: varve disk import NAME " + ShellWord.of(arguments[2]));
           case MissingParameterException _ when !at.getUnmatchedArguments().isEmpty() ->
               takenForOption(name, at.getUnmatchedArguments().getFirst(), see);
           case MissingParameterException missing ->
               new UsageException(
                   "%s needs %s".formatted(words(name), labels(missing)),
-                  "write: " + Help.synopsis(at.getCommandSpec()) + " (" + see + ")");
+                  "usage: " + Help.synopsis(at.getCommandSpec()) + " (" + see + ")");
           default -> new UsageException(plain(String.valueOf(error.getMessage())), see);
         };
     return of(root, usage, arguments);
   }
 
-  /// `varve disk import FILE`, as people begin.
+  /// Detects `varve disk import FILE`.
   private static boolean namesNoDisk(String command, String... arguments) {
     return command.equals("varve disk import")
         && arguments.length == 3
         && Files.isRegularFile(Path.of(arguments[2]));
   }
 
-  /// What begins with `-` is no name, so that a name is missing as well.
+  /// An argument that starts with `-` is parsed as an option, so a parameter is missing as well.
   private static UsageException takenForOption(String command, String argument, String see) {
     String cure =
         Files.exists(Path.of(argument))
-            ? "write %s, if you mean the file (%s)".formatted(ShellWord.of("./" + argument), see)
+            ? "use %s if you mean the file (%s)".formatted(ShellWord.of("./" + argument), see)
             : see;
     return new UsageException("%s does not take '%s'".formatted(words(command), argument), cure);
   }
@@ -126,7 +125,7 @@ final class ErrorReport {
             : "did you mean: " + String.join(", ", suggestions) + "? (" + see + ")");
   }
 
-  /// The command without the program, which every message begins with.
+  /// The command without `varve`, which already starts every message.
   private static String words(String qualifiedName) {
     return qualifiedName.replaceFirst("^varve ", "");
   }
@@ -137,13 +136,13 @@ final class ErrorReport {
         .collect(Collectors.joining(" and "));
   }
 
-  /// Without the words that picocli puts before the reason.
+  /// Removes picocli's prefix from a conversion error.
   private static String plain(String message) {
     Matcher value = INVALID_VALUE.matcher(message);
     if (!value.matches()) {
       return message;
     }
-    String reason = value.group(2).replace("(case-insensitive) but was", "and not");
+    String reason = value.group(2).replace("(case-insensitive) but was", "but got");
     return value.group(1) + ": " + lowerCaseConstants(reason);
   }
 
@@ -158,7 +157,7 @@ final class ErrorReport {
         && String.valueOf(error.getMessage()).startsWith("Missing required subcommand");
   }
 
-  /// The option may stand behind the mistake that ended the parsing.
+  /// Parsing may have stopped before `--json`.
   private static boolean asksForJson(String[] arguments) {
     return Arrays.asList(arguments).contains("--json");
   }

@@ -12,8 +12,8 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/// How help looks: a verb shows its own options in full and names the common ones in one line, so
-/// that what is particular is not lost among what is everywhere; a group gives one line to a verb.
+/// The layout of help. A command describes its own options and lists the global ones on one line. A
+/// group shows the first sentence of each command.
 final class Help {
   private static final String COMMON = "commonOptions";
   private static final int NAME_COLUMN = 22;
@@ -21,7 +21,7 @@ final class Help {
 
   private Help() {}
 
-  /// Applies the layout to a command and all below it.
+  /// Applies the layout to a command and its subcommands.
   static void layOut(CommandLine command) {
     UsageMessageSpec usage = command.getCommandSpec().usageMessage();
     usage.synopsisHeading("Usage: ").descriptionHeading("%n").optionListHeading("%nOptions:%n");
@@ -37,7 +37,7 @@ final class Help {
       sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST_HEADING, _ -> "");
       sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, Help::ownOptions);
       List<String> keys = new ArrayList<>(command.getHelpSectionKeys());
-      // picocli hands the keys of a command down to those below it.
+      // Subcommands inherit the keys of their parent.
       keys.remove(COMMON);
       keys.add(COMMON);
       command.setHelpSectionKeys(keys);
@@ -48,8 +48,8 @@ final class Help {
     }
   }
 
-  /// Broken at blanks alone: picocli would break behind a comma or a dot too, within what people
-  /// copy.
+  /// Wraps only at spaces. picocli also wraps after commas and dots, which splits paths and
+  /// commands.
   private static String description(CommandLine.Help help) {
     StringBuilder text = new StringBuilder();
     for (String paragraph : help.commandSpec().usageMessage().description()) {
@@ -59,12 +59,12 @@ final class Help {
     return text.toString();
   }
 
-  /// One text for each paragraph.
+  /// Joins the lines of each paragraph.
   private static String[] paragraphs(String[] lines) {
     return String.join("\n", lines).replaceAll("(?<!\n)\n(?!\n)", " ").split("\n", -1);
   }
 
-  /// Aliases name the same command again.
+  /// The subcommands without their aliases.
   private static Map<String, CommandLine> distinct(CommandSpec spec) {
     Map<String, CommandLine> commands = new LinkedHashMap<>();
     for (CommandLine sub : spec.subcommands().values()) {
@@ -77,7 +77,7 @@ final class Help {
     return spec.options().stream().filter(o -> !o.inherited() && !o.hidden()).toList();
   }
 
-  /// The command with what it takes, such as `varve disk create [options] [POOL/]NAME SIZE`.
+  /// The command with its arguments, such as `varve disk create [options] [POOL/]NAME SIZE`.
   static String synopsis(CommandSpec spec) {
     StringBuilder line = new StringBuilder(spec.qualifiedName());
     if (!own(spec).isEmpty()) {
@@ -99,7 +99,7 @@ final class Help {
     return synopsis(help.commandSpec()) + System.lineSeparator();
   }
 
-  /// Parameters that say everything by their name are in the synopsis already.
+  /// Parameters without a description appear only in the synopsis.
   private static String parameters(CommandLine.Help help) {
     StringBuilder text = new StringBuilder();
     for (PositionalParamSpec parameter : help.commandSpec().positionalParameters()) {
@@ -132,7 +132,7 @@ final class Help {
     return entry.toString();
   }
 
-  /// As they are: a line that is typed is not broken.
+  /// Examples are not wrapped, so that they can be copied.
   private static String examples(CommandLine.Help help) {
     String[] lines = help.commandSpec().usageMessage().footer();
     return lines.length == 0 ? "" : (String.join("%n", lines) + "%n").formatted();
@@ -160,6 +160,6 @@ final class Help {
         names.append(names.isEmpty() ? "" : " ").append(option.longestName());
       }
     }
-    return "%nEvery command also takes%n  %s%n  (see varve --help)%n".formatted(names);
+    return "%nGlobal options:%n  %s%n  (see varve --help)%n".formatted(names);
   }
 }

@@ -8,14 +8,17 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// `varve help snapshot create` for `varve snapshot create --help`.
+/// `varve help snapshot create`, the same as `varve snapshot create --help`.
 @Command(
     name = "help",
-    description = "Explains a command.",
+    description = "Shows the help of a command.",
     footerHeading = "%nExample:%n",
     footer = "  varve help snapshot create")
 final class HelpAction extends Action {
-  @Parameters(arity = "0..*", paramLabel = "COMMAND", description = "the command to explain")
+  @Parameters(
+      arity = "0..*",
+      paramLabel = "COMMAND",
+      description = "a command, such as snapshot create")
   List<String> words = new ArrayList<>();
 
   @Override

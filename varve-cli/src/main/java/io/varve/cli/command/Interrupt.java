@@ -8,18 +8,18 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// Ends long work in order when a person stops it by Ctrl-C, and tells what becomes of it.
+/// Handles Ctrl-C during a long operation and prints what happens to it.
 ///
-/// A copy is cancelled, which takes away what was written of it. A job is left as it stands: the
-/// next run goes on there.
+/// A copy is cancelled and its partial output removed. A job keeps its progress, and its next run
+/// resumes it.
 final class Interrupt implements AutoCloseable {
   private static final Set<String> JOBS = Set.of("merge", "flatten", "reclaim");
 
-  /// Phases that only read, and copies elsewhere, which go on by themselves where they stopped.
+  /// Phases that need no cleanup: they only read, or they resume on their own.
   private static final Set<String> LEFT_ALONE =
       Set.of("send", "receive", "apply", "checksum", "checksum of base", "check");
 
-  /// Begins the phase of a check, which the name of the file follows.
+  /// The prefix of a check phase; the file name follows.
   static final String CHECKING = "checking ";
 
   private static final int SECONDS = 10;
@@ -35,12 +35,12 @@ final class Interrupt implements AutoCloseable {
     this.terminal = terminal;
   }
 
-  /// True from the moment that the program is being stopped: errors that follow from it are none.
+  /// True once shutdown has begun. Errors after that are caused by it and are not printed.
   static boolean stopping() {
     return stopping;
   }
 
-  /// Says what is being done. May be called from any thread, one at a time.
+  /// Records the current phase. May be called from any thread, one at a time.
   ///
   /// @throws CancellationException if the program is being stopped
   void at(String phase) {
@@ -66,19 +66,19 @@ final class Interrupt implements AutoCloseable {
       Thread.currentThread().interrupt();
     }
     terminal.err().println();
-    terminal.err().println("varve: stopped. " + fate(phase, inOrder));
+    terminal.err().println("varve: interrupted. " + fate(phase, inOrder));
   }
 
-  /// What becomes of work that was stopped.
+  /// Describes what happens to interrupted work.
   ///
-  /// @param inOrder true if it has cleared away what it had made
+  /// @param inOrder true if its cleanup has finished
   static String fate(String phase, boolean inOrder) {
     if (JOBS.contains(phase)) {
-      return "What is left of the job goes on with: varve job run";
+      return "Resume the job with: varve job run";
     }
     return inOrder
-        ? "Nothing is left of it; begin again."
-        : "The next command on the disk clears away what is left; begin again.";
+        ? "Its partial output was removed; run it again."
+        : "The next command on the disk cleans up; run it again.";
   }
 
   @Override
@@ -88,7 +88,7 @@ final class Interrupt implements AutoCloseable {
       try {
         Runtime.getRuntime().removeShutdownHook(hook);
       } catch (IllegalStateException _) {
-        // The program is being stopped: the hook runs.
+        // The JVM is shutting down, so the hook runs.
       }
       hook = null;
     }

@@ -17,24 +17,23 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/// A manual page for each command, made from its help: `varve-snapshot-create.1`, say. The packages
-/// have them.
+/// Generates the packages' manual pages, such as `varve-snapshot-create.1`, from the help.
 public final class ManPages {
-  private static final String ELSEWHERE =
+  private static final String ROOT_SECTIONS =
       """
       .SH EXIT STATUS
-      0: done as asked. 1: refused or failed; standard error has the reason and the cure.
-      2: not understood, or a question without a terminal to answer at (add \\-\\-yes).
+      0: success. 1: refused or failed; standard error has the reason and the fix.
+      2: usage error, or a confirmation is required without a terminal (add \\-\\-yes).
       .SH ENVIRONMENT
       .TP
       .B VARVE_HOME
-      folder of the catalog, as \\-\\-home
+      home directory, like \\-\\-home
       .TP
       .B VARVE_RESERVE
-      room that copies and merges leave free for VMs, such as 10G or 5%
+      free space that imports and merges leave untouched, such as 10G or 5%
       .TP
       .B NO_COLOR
-      set to anything: no colour
+      if set, disables colour
       """;
 
   private final Path folder;
@@ -43,7 +42,7 @@ public final class ManPages {
     this.folder = folder;
   }
 
-  /// Writes all pages into the folder `arguments[0]`.
+  /// Writes all pages into the directory `arguments[0]`.
   public static void main(String[] arguments) throws IOException {
     Terminal nowhere =
         new Terminal(
@@ -99,7 +98,7 @@ public final class ManPages {
       page.append(".fi\n");
     }
     if (spec.parent() == null) {
-      page.append(ELSEWHERE);
+      page.append(ROOT_SECTIONS);
     } else {
       page.append(".SH SEE ALSO\n.BR ").append(escaped(page(spec.parent()))).append(" (1)\n");
     }
@@ -130,7 +129,7 @@ public final class ManPages {
     }
     if (spec.parent() != null) {
       page.append(own.isEmpty() ? ".SH OPTIONS\n" : ".PP\n");
-      page.append("The options that every command takes stand in varve(1).\n");
+      page.append("See varve(1) for the global options.\n");
     }
   }
 
@@ -146,12 +145,12 @@ public final class ManPages {
     return text.toString();
   }
 
-  /// Help texts are formats of picocli's, where a dollar and a percent stand twice.
+  /// Help texts are picocli format strings, in which `$` and `%` are doubled.
   private static String plain(String text) {
     return escaped(text.replace("$$", "$").replace("%%", "%").replace("%n", "\n"));
   }
 
-  /// A line must not begin with what troff takes for an order.
+  /// A line must not start with a troff control character.
   private static String escaped(String text) {
     String safe = text.replace("\\", "\\e").replace("-", "\\-");
     return safe.startsWith(".") || safe.startsWith("'") ? "\\&" + safe : safe;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.image.words.ShellWord;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -12,13 +13,13 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
-/// The commands that were meant by a word that is none: one with a slip in it, the word of another
-/// tool for the same thing, or a verb without its group.
+/// Suggests commands for an unknown word: a typo, another tool's term, or a command without its
+/// group.
 final class MeantCommand {
   private static final int MOST = 3;
 
-  /// Words for one thing. The first that a group has is the one that is offered.
-  private static final List<List<String>> SAME =
+  /// Synonyms. The first one that a group has is suggested.
+  private static final List<List<String>> SYNONYMS =
       List.of(
           List.of("revert", "restore", "rollback", "reset", "undo", "back"),
           List.of("delete", "forget", "remove", "destroy", "rm", "del", "erase", "drop"),
@@ -33,12 +34,12 @@ final class MeantCommand {
           List.of("flatten", "pull", "detach-base"),
           List.of("fast", "create", "linked", "new"));
 
-  /// What a group is asked for by its name alone, as in `zfs snapshot tank/a@b`.
+  /// The command that a bare group name implies, as in `zfs snapshot tank/a@b`.
   private static final Map<String, String> PLAIN = Map.of("snapshot", "create", "clone", "fast");
 
   private MeantCommand() {}
 
-  /// Whole commands, the likeliest first; none where nothing is near.
+  /// Returns full command names, the most likely first.
   static List<String> of(CommandLine at, String word) {
     List<String> near = near(at, word);
     if (!near.isEmpty()) {
@@ -61,7 +62,7 @@ final class MeantCommand {
     }
     String plain = PLAIN.get(at.getCommandName());
     if (found.isEmpty() && plain != null) {
-      found.add(at.getCommandSpec().qualifiedName() + " " + plain + " " + word);
+      found.add(at.getCommandSpec().qualifiedName() + " " + plain + " " + ShellWord.of(word));
     }
     return List.copyOf(found);
   }
@@ -69,7 +70,7 @@ final class MeantCommand {
   private static @Nullable String same(CommandLine group, String word) {
     Map<String, CommandLine> commands = group.getSubcommands();
     return Stream.concat(
-            Stream.of(List.of(word)), SAME.stream().filter(words -> words.contains(word)))
+            Stream.of(List.of(word)), SYNONYMS.stream().filter(words -> words.contains(word)))
         .flatMap(List::stream)
         .map(commands::get)
         .filter(command -> command != null)
@@ -79,14 +80,14 @@ final class MeantCommand {
   }
 
   private static List<String> near(CommandLine at, String word) {
-    int slips = word.length() < 5 ? 1 : 2;
+    int typos = word.length() < 5 ? 1 : 2;
     List<String> found = new ArrayList<>();
     at.getSubcommands()
         .forEach((name, command) -> {
           CommandSpec spec = command.getCommandSpec();
           if (!spec.usageMessage().hidden()
               && word.length() > 2
-              && (distance(name, word) <= slips || letters(name).equals(letters(word)))
+              && (distance(name, word) <= typos || letters(name).equals(letters(word)))
               && !found.contains(spec.qualifiedName())) {
             found.add(spec.qualifiedName());
           }
@@ -94,12 +95,12 @@ final class MeantCommand {
     return found;
   }
 
-  /// The same for words in which only the order is wrong.
+  /// Equal for anagrams.
   private static List<Integer> letters(String word) {
     return word.chars().sorted().boxed().toList();
   }
 
-  /// How many letters have to be put in, left out or changed.
+  /// The Levenshtein distance.
   private static int distance(String a, String b) {
     int[] row = IntStream.rangeClosed(0, b.length()).toArray();
     for (int i = 1; i <= a.length(); i++) {

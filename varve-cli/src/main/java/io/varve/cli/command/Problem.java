@@ -22,11 +22,11 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import org.jspecify.annotations.Nullable;
 
-/// An error as a user sees it: what went wrong and what to do, never a stack trace.
+/// An error as shown to the user: the reason and the fix, without a stack trace.
 ///
 /// @param code stable word for scripts, such as `not-found`
 /// @param message the subject, a colon, the reason
-/// @param cure what to do next, null where nothing can be said
+/// @param cure the fix, or null if none is known
 /// @param exit the exit code
 record Problem(String code, String message, @Nullable String cure, int exit) {
   private static final String REPORT =
@@ -41,8 +41,7 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
           new Problem(
               "catalog",
               text(e),
-              "check that you may write to that folder and that it has space, or name another with"
-                  + " --home",
+              "check that the directory is writable and has free space, or use another --home",
               ExitCode.ERROR);
       case ImageException e -> ofImage(e);
       case IOException e -> ofFile(e);
@@ -50,12 +49,12 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
           new Problem(
               "out-of-memory",
               "out of memory: " + text(e),
-              "give the program more: VARVE_JAVA_OPTS=-Xmx2g",
+              "raise the heap limit: export VARVE_JAVA_OPTS=-Xmx2g",
               ExitCode.ERROR);
       case ClosedOutputException e ->
           new Problem(
               "input-output",
-              "the answer could not be written: " + text(e),
+              "the output could not be written: " + text(e),
               cureOf(text(e)),
               ExitCode.ERROR);
       case UncheckedIOException e when e.getCause() != null -> of(e.getCause());
@@ -68,7 +67,7 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
     };
   }
 
-  /// A word that cannot be a name or an address was typed, not met: that is usage.
+  /// An invalid name, address or size is a usage error.
   private static int exit(VarveException e) {
     return e instanceof InvalidRequestException ? ExitCode.USAGE : ExitCode.ERROR;
   }
@@ -77,7 +76,7 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
     return text.isEmpty() ? null : CureText.of(text);
   }
 
-  /// The library's messages are `what is wrong. What to do`, where there is something to do.
+  /// Messages of the image library have the form `reason. Fix`; the fix is optional.
   private static Problem ofImage(ImageException e) {
     String message = text(e);
     int end = message.lastIndexOf(". ");
@@ -87,9 +86,9 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
       case ImageInUseException _ ->
           image("in-use", reason, own, "stop the program that has it open");
       case CorruptImageException _ ->
-          image("corrupt-image", reason, own, "look at it with qemu-img check FILE");
+          image("corrupt-image", reason, own, "check it with qemu-img check FILE");
       case WrongFormatException _ ->
-          image("wrong-format", reason, own, "say what the file is: --format raw or qcow2");
+          image("wrong-format", reason, own, "specify the format: --format raw or --format qcow2");
       case UnsupportedImageException _ ->
           image("unsupported-image", reason, own, "convert it: qemu-img convert -O qcow2 OLD NEW");
       default -> image("image", reason, own, null);
@@ -104,21 +103,21 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
   private static Problem ofFile(IOException e) {
     return switch (e) {
       case NoSuchFileException f ->
-          file("no-such-file", f, "no such file or folder", "check the path");
+          file("no-such-file", f, "no such file or directory", "check the path");
       case AccessDeniedException f ->
           file(
               "access-denied",
               f,
               "permission denied",
-              "check the permissions of the file and its folder");
+              "check the permissions of the file and its directory");
       case FileAlreadyExistsException f ->
           file(
               "file-exists",
               f,
-              "the file exists already",
+              "the file already exists",
               "choose another name, or remove it first");
-      case NotDirectoryException f -> file("not-a-folder", f, "not a folder", "check the path");
-      case DirectoryNotEmptyException f -> file("not-empty", f, "the folder is not empty", null);
+      case NotDirectoryException f -> file("not-a-folder", f, "not a directory", "check the path");
+      case DirectoryNotEmptyException f -> file("not-empty", f, "the directory is not empty", null);
       case FileSystemException f when f.getReason() != null ->
           file("file-system", f, String.valueOf(f.getReason()), cureOf(f.getReason()));
       default -> new Problem("input-output", text(e), cureOf(text(e)), ExitCode.ERROR);
@@ -128,10 +127,10 @@ record Problem(String code, String message, @Nullable String cure, int exit) {
   private static @Nullable String cureOf(@Nullable String reason) {
     String text = String.valueOf(reason);
     if (text.contains("No space left")) {
-      return "free some space on that file system, then try again";
+      return "free some space on that file system, then retry";
     }
     if (text.contains("Read-only file system")) {
-      return "choose a folder that can be written, or mount it read-write";
+      return "choose a writable directory, or remount the file system read-write";
     }
     return null;
   }

@@ -9,24 +9,24 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/// The word `varve` itself, and the options that every verb takes, before or after its name.
+/// The top-level command, and the options that every command accepts before or after its name.
 @Command(
     name = "varve",
     description = {
-      "Takes, keeps, reverts, merges and clones the state of virtual-machine disks,",
-      "on standard qcow2 files that QEMU opens without Varve.",
+      "Snapshots, reverts and clones VM disks, using standard qcow2 files that QEMU",
+      "can open without Varve.",
       "",
-      "A snapshot is a state, not a backup: it lies in the same place as the disk and",
-      "goes with it. Keep copies elsewhere (varve disk send).",
+      "A snapshot is not a backup: it is stored with its disk and is lost with it.",
+      "Replicate snapshots to other storage (varve copy, varve disk send).",
     },
     footerHeading = "%nStart here:%n",
     footer = {
-      "  varve demo                              # shows it all, in a temporary folder",
-      "  varve pool create main /srv/varve       # a folder for disks",
-      "  varve disk import main/shop shop.qcow2  # a disk from an image",
-      "  varve snapshot create shop@clean        # its state, kept in a moment",
-      "  varve snapshot revert shop@clean        # back to it",
-      "  varve help snapshot create              # what a verb does and what it costs",
+      "  varve demo                              # a tour in a temporary directory",
+      "  varve pool create main /srv/varve       # create a pool for disks",
+      "  varve disk import main/shop shop.qcow2  # import an image",
+      "  varve snapshot create shop@clean        # take a snapshot",
+      "  varve snapshot revert shop@clean        # revert to it",
+      "  varve help snapshot create              # show the help of a command",
     })
 final class Root {
   private final Terminal terminal;
@@ -36,14 +36,14 @@ final class Root {
       usageHelp = true,
       scope = ScopeType.INHERIT,
       order = 900,
-      description = "explains this command")
+      description = "show this help")
   boolean help;
 
   @Option(
       names = {"-V", "--version"},
       versionHelp = true,
       order = 909,
-      description = "prints the version")
+      description = "print the version")
   boolean version;
 
   @Option(
@@ -52,8 +52,8 @@ final class Root {
       scope = ScopeType.INHERIT,
       order = 901,
       description = {
-        "folder of the catalog (else $$VARVE_HOME, else",
-        "/var/lib/varve if it can be written, else",
+        "home directory (default: $$VARVE_HOME, else",
+        "/var/lib/varve if writable, else",
         "~/.local/state/varve)",
       })
   @Nullable Path home;
@@ -62,28 +62,28 @@ final class Root {
       names = "--json",
       scope = ScopeType.INHERIT,
       order = 902,
-      description = "JSON on standard output, errors as JSON on standard error")
+      description = "print results and errors as JSON")
   boolean json;
 
   @Option(
       names = {"-H", "--no-header"},
       scope = ScopeType.INHERIT,
       order = 903,
-      description = "tables for scripts: no heading, one tab between columns")
+      description = "print tab-separated tables without a header")
   boolean script;
 
   @Option(
       names = {"-p", "--exact"},
       scope = ScopeType.INHERIT,
       order = 904,
-      description = "sizes in bytes, times in ISO 8601")
+      description = "print sizes in bytes and times in ISO 8601")
   boolean exact;
 
   @Option(
       names = {"-y", "--yes"},
       scope = ScopeType.INHERIT,
       order = 905,
-      description = "answers yes to the question that a destructive verb asks")
+      description = "do not ask for confirmation")
   boolean yes;
 
   @Option(
@@ -91,27 +91,27 @@ final class Root {
       negatable = true,
       scope = ScopeType.INHERIT,
       order = 906,
-      description = "shows (or hides) progress; shown by default if standard error is a terminal")
+      description = "show or hide progress (default: show if standard error is a terminal)")
   @Nullable Boolean progress;
 
   @Option(
       names = "--ascii",
       scope = ScopeType.INHERIT,
       order = 907,
-      description = "draws trees in ASCII, as a locale without UTF-8 does")
+      description = "draw trees in ASCII (default in a locale without UTF-8)")
   boolean ascii;
 
   @Option(
       names = "--debug",
       scope = ScopeType.INHERIT,
       order = 908,
-      description = "adds the stack trace to an error, as VARVE_DEBUG=1 does")
+      description = "print stack traces of errors (or set VARVE_DEBUG=1)")
   boolean debug;
 
-  /// Standard output takes no more, and that was told.
+  /// A write to standard output has failed and was reported.
   boolean outputLost;
 
-  /// The engine of a program that runs commands inside, or null.
+  /// The server's engine if the command runs inside `varve serve`, or null.
   final @Nullable Varve shared;
 
   Root(Terminal terminal) {

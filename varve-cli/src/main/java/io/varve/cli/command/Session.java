@@ -18,8 +18,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
-/// One run of one verb: its terminal, the common options, and the engine once a verb asks for it.
-/// For one thread; progress may come from any.
+/// One run of a command: its terminal, the global options and the lazily opened engine. Only the
+/// progress methods are thread-safe.
 final class Session implements AutoCloseable {
   private static final DateTimeFormatter MINUTES = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
 
@@ -45,7 +45,7 @@ final class Session implements AutoCloseable {
     return terminal;
   }
 
-  /// The engine on the catalog that the options name; opened at the first call.
+  /// The engine for the selected home, opened on the first call.
   Varve varve() {
     Varve open = root.shared != null ? root.shared : varve;
     if (open == null) {
@@ -61,17 +61,17 @@ final class Session implements AutoCloseable {
         : terminal.tty().err() && !root.json && !root.script;
   }
 
-  /// Shows that a look at many files goes on, until the answer.
+  /// Shows the elapsed time of work without measurable progress, until the next output.
   synchronized void looking(String label) {
     if (showsProgress() && progress == null) {
       progress = ProgressLine.ofTime(terminal.err(), label, terminal.columns());
     }
   }
 
-  /// Shows how far long work is, where progress is shown at all.
+  /// Updates the progress line, if it is enabled.
   synchronized void progress(String phase, long done, long total) {
     interrupt.at(phase);
-    // The word on what becomes of stopped work is the last one.
+    // The interrupt message must be the last output.
     if (!showsProgress() || Interrupt.stopping()) {
       return;
     }
@@ -98,7 +98,7 @@ final class Session implements AutoCloseable {
     return exitCode;
   }
 
-  /// The verb did its work and its answer is also a code.
+  /// Sets the exit code of a command that ends without an exception.
   void exitWith(int code) {
     exitCode = code;
   }
@@ -107,7 +107,7 @@ final class Session implements AutoCloseable {
     return root.json;
   }
 
-  /// The lines of a table as wide as the terminal, with its heading set off.
+  /// Formats a table for the terminal's width, with a bold header.
   List<String> table(Table table, String indent) {
     List<String> lines = new ArrayList<>(table.forPeople(indent, terminal.width()));
     if (terminal.styled() && table.hasHeading()) {
@@ -121,7 +121,7 @@ final class Session implements AutoCloseable {
     lines.forEach(line -> terminal.out().println(styled ? Style.marked(line) : line));
   }
 
-  /// Prints the answer: `json` where JSON was asked for, else the lines.
+  /// Prints the result as JSON or as lines. A newline inside a line is escaped.
   void answer(Object json, List<String> lines) {
     endProgress();
     if (root.json) {
@@ -131,7 +131,7 @@ final class Session implements AutoCloseable {
     }
   }
 
-  /// Prints further lines of the answer; JSON has them already.
+  /// Prints more lines of the result, unless the output is JSON.
   void also(List<String> lines) {
     if (!root.json) {
       print(lines);
@@ -142,7 +142,7 @@ final class Session implements AutoCloseable {
     answer(json, List.of(lines));
   }
 
-  /// Prints a list; `none` says in a sentence that it is empty, to people only.
+  /// Prints a table, or the sentence `none` if it is empty and the output is for people.
   void answer(Object json, Table table, String none) {
     if (root.json || root.script) {
       answer(json, table.forScripts());
@@ -167,23 +167,24 @@ final class Session implements AutoCloseable {
     return terminal.unicode() && !root.ascii;
   }
 
-  /// False if the user has said yes beforehand.
+  /// False with `--yes`.
   boolean asks() {
     return !root.yes;
   }
 
-  /// Returns true to go on; false after the user declined, and then the verb ends with code 1.
+  /// Asks for confirmation. If the user declines, returns false and sets exit code 1.
   boolean confirmed(String what) throws IOException {
     endProgress();
     if (Confirmation.given(terminal, root.yes, what)) {
       return true;
     }
     exitCode = ExitCode.ERROR;
-    terminal.err().println("varve: left as it was");
+    terminal.err().println("varve: cancelled; nothing was changed");
     return false;
   }
 
-  /// Says something that is not the answer.
+  /// Prints a line on standard error. With `--json` it prints nothing, so the JSON result must
+  /// contain the same fact.
   void note(String line) {
     if (!root.json) {
       endProgress();

@@ -3,7 +3,7 @@ package io.varve.cli.demo;
 
 import java.io.IOException;
 
-/// A hundred desks from one disk, and one copy that stands alone.
+/// Creates 100 fast clones and one full clone.
 final class CloneStory {
   static final int CLONES = 100;
 
@@ -14,10 +14,10 @@ final class CloneStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("A hundred fast clones, and a full one");
+    scene.narrator.scene("Create 100 fast clones and a full clone");
     scene.varve("clone", "fast", "main/shop@monday", "desk", "--count", String.valueOf(CLONES));
     scene.guest(
-        "of desk-001 works on its own",
+        "desk-001 changes its own files",
         "main/desk-001",
         "start",
         "desk",

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/// Compute snapshots: the same days, inside one qcow2 file that QEMU understands.
+/// Compute snapshots: the same changes as in [StorageStory], inside one qcow2 file.
 final class ComputeStory {
   static final String DISK = "san/shop";
 
@@ -16,7 +16,7 @@ final class ComputeStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("Compute snapshots (copy on write): all inside the one file");
+    scene.narrator.scene("Compute snapshots (copy-on-write): internal snapshots in one file");
     scene.varve("snapshot", "create", DISK + "@monday");
     scene.again("takes new orders", DISK, "start", "tuesday");
     scene.varve("snapshot", "create", DISK + "@tuesday");
@@ -42,7 +42,8 @@ final class ComputeStory {
   private Path image() throws IOException {
     List<Path> images = Store.images(scene.externalPool());
     if (images.size() != 1) {
-      throw new IOException(scene.externalPool() + " holds " + images.size() + " images, not one");
+      throw new IOException(
+          scene.externalPool() + " contains " + images.size() + " images, not one");
     }
     return images.getFirst();
   }

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/// What a snapshot costs: nothing for its disk's size, and something for later writes.
+/// Measures the cost of a snapshot and of the writes after it.
 final class CostStory {
   private static final int ROUNDS = 15;
 
@@ -23,7 +23,7 @@ final class CostStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("What a write costs before and after a snapshot, counted on the host");
+    scene.narrator.scene("Host I/O of a write before and after a snapshot");
     scene.varve("io", "main/shop", "--probe");
     scene.narrator.scene("A snapshot of 1 TiB takes as long as one of 1 GiB");
     List<Duration> small = new ArrayList<>();
@@ -41,7 +41,7 @@ final class CostStory {
     Duration one = median(small);
     Duration thousand = median(large);
     scene.narrator.say(
-        "storage snapshots, median of %d taken in turn: 1 GiB %s, 1 TiB %s, ratio %s"
+        "storage snapshots, median of %d each: 1 GiB %s, 1 TiB %s, ratio %s"
             .formatted(
                 ROUNDS,
                 Elapsed.human(one),

@@ -7,7 +7,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import java.io.IOException;
 
-/// Every delete is accepted: at the tip, in the middle, under a hundred clones, inside the file.
+/// Deletes a leaf snapshot, an inner one, one with clones, and a compute snapshot.
 final class DeleteStory {
   private static final int CLONES_KEPT_FROM = 99;
 
@@ -18,21 +18,22 @@ final class DeleteStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("Deleting, in any order");
-    scene.narrator.say("at the tip of the tree: the file goes");
+    scene.narrator.scene("Delete snapshots in any order");
+    scene.narrator.say("a leaf of the tree: its file is deleted");
     scene.varve("snapshot", "delete", "main/shop@wednesday", "--yes");
     scene.forget("main/shop@wednesday");
-    scene.narrator.say("in the middle: what stands on it takes its data over");
+    scene.narrator.say("in the middle of a chain: its data is merged with its child");
     scene.varve("snapshot", "delete", "main/shop@tuesday", "--yes");
     scene.forget("main/shop@tuesday");
     scene.look("main/shop", "tuesday");
     scene.narrator.say(
-        "under a hundred clones: the name goes, the layer waits for its last reader");
+        "with 100 clones: the name is removed, and the layer stays while clones need it");
     scene.varve("snapshot", "delete", "main/shop@monday", "--yes");
     scene.forget("main/shop@monday");
     deleteClones();
     scene.varve("snapshot", "list", "main/shop");
-    scene.narrator.say("inside the one file: clusters are freed, and go back where the store can");
+    scene.narrator.say(
+        "a compute snapshot: its clusters are freed, and reclaimed if the file system can");
     scene.varve("snapshot", "delete", ComputeStory.DISK + "@monday", "--yes");
     scene.forget(ComputeStory.DISK + "@monday");
     scene.look(ComputeStory.DISK, "tuesday");

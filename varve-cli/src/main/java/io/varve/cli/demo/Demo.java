@@ -8,14 +8,15 @@ import io.varve.cli.io.Folders;
 import io.varve.cli.io.Tool;
 import io.varve.cli.text.ByteSize;
 import io.varve.cli.text.Elapsed;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// The main job on real input: a disk with a real ext4 file system is snapshotted, changed,
-/// reverted, branched, cloned and deleted, both ways, and other people's tools judge the outcome.
+/// Snapshots, changes, reverts, clones and deletes an ext4 disk on both kinds of storage, and
+/// verifies the results with e2fsprogs and QEMU.
 public final class Demo {
   private static final int IMAGE_MEBIBYTES = 256;
 
@@ -27,10 +28,10 @@ public final class Demo {
     this.terminal = terminal;
   }
 
-  /// Runs it and returns the exit code: 0 if every verdict is good.
+  /// Returns the exit code: 0 if all checks pass.
   ///
-  /// @param place a folder to work in, empty or not there yet; null for a temporary one
-  /// @param keep leaves the folder for the user to look at
+  /// @param place an empty or new directory to work in; null for a temporary one
+  /// @param keep keeps the directory afterwards
   public int run(@Nullable Path place, boolean keep) throws IOException {
     Ext4 ext4 = new Ext4(need("mke2fs"), need("debugfs"), need("e2fsck"));
     Tool cp =
@@ -43,7 +44,11 @@ public final class Demo {
       if (kept) {
         terminal
             .out()
-            .println("Kept in " + folder + "; go on with: export VARVE_HOME=" + scene.home);
+            .println(
+                "Kept in "
+                    + folder
+                    + "; to use it, run: export VARVE_HOME="
+                    + ShellWord.of(scene.home));
       }
       return code;
     } finally {
@@ -58,7 +63,7 @@ public final class Demo {
     long start = System.nanoTime();
     terminal.out().println(scene.narrator.bold("Varve: snapshots and clones of VM disks"));
     scene.narrator.say(
-        "Everything happens in DIR=%s; every figure is measured now.".formatted(scene.folder));
+        "Working in DIR=%s. All figures are measured in this run.".formatted(scene.folder));
     makeFileSystem(scene);
     new StorageStory(scene).tell();
     new ComputeStory(scene).tell();
@@ -75,7 +80,7 @@ public final class Demo {
         .out()
         .println(
             scene.narrator.bold(
-                "%d verdicts, %d bad, in %s"
+                "%d checks, %d failed, in %s"
                     .formatted(
                         verdicts.good() + verdicts.bad().size(),
                         verdicts.bad().size(),
@@ -84,7 +89,7 @@ public final class Demo {
   }
 
   private static void makeFileSystem(Scene scene) throws IOException {
-    scene.narrator.scene("A server's disk: a real ext4 file system with real files");
+    scene.narrator.scene("Create a server's disk with an ext4 file system");
     Path files = scene.folder.resolve("files");
     SampleFiles.Content content = SampleFiles.make(files);
     long start = System.nanoTime();
@@ -93,7 +98,7 @@ public final class Demo {
         "mke2fs -t ext4 -d files shop.raw %dM".formatted(IMAGE_MEBIBYTES),
         Elapsed.human(Elapsed.since(start)));
     scene.narrator.say(
-        "%d files, %s of text and programs, made without root"
+        "%d files, %s of text and programs, created without root"
             .formatted(content.files(), ByteSize.human(content.bytes())));
     Folders.delete(files);
   }
@@ -118,8 +123,7 @@ public final class Demo {
     Files.createDirectories(folder);
     try (var entries = Files.list(folder)) {
       if (entries.findAny().isPresent()) {
-        throw new UsageException(
-            folder + " is not empty", "name an empty folder, or one that is not there yet");
+        throw new UsageException(folder + " is not empty", "specify an empty or new directory");
       }
     }
     return folder;

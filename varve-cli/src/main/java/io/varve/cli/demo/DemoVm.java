@@ -12,8 +12,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 
-/// A VM of the demo in a QEMU of its own, without acceleration, so that it runs on every machine.
-/// For one thread.
+/// The demo's VM. It uses TCG, so that it runs on every host. Not thread-safe.
 final class DemoVm implements Closeable {
   private static final Duration LONGEST = Duration.ofSeconds(60);
   private static final long MOMENT_MILLIS = 20;
@@ -28,7 +27,7 @@ final class DemoVm implements Closeable {
     this.log = log;
   }
 
-  /// @param folder for its sockets and what it prints
+  /// @param folder for its sockets and logs
   static DemoVm start(Tool qemu, Path folder, Path disk) throws IOException {
     Path serial = folder.resolve("serial");
     Path log = folder.resolve("qemu.log");
@@ -57,7 +56,7 @@ final class DemoVm implements Closeable {
     return new DemoVm(process, serial, log);
   }
 
-  /// As QEMU's options want it.
+  /// Escapes a path for a QEMU option.
   private static String escaped(Path file) {
     return file.toString().replace(",", ",,");
   }
@@ -67,32 +66,32 @@ final class DemoVm implements Closeable {
     return folder.resolve("qmp");
   }
 
-  /// What the guest has told, line by line; the last line may be on its way.
+  /// The numbers that the guest has printed, without an incomplete last line.
   private IntStream numbers() throws IOException {
     String text = Files.exists(serial) ? Files.readString(serial) : "";
     return text.substring(0, text.lastIndexOf('\n') + 1).lines().mapToInt(Integer::parseInt);
   }
 
-  /// How many numbers the guest has told.
+  /// How many numbers the guest has printed.
   long told() throws IOException {
     return numbers().count();
   }
 
-  /// Waits until the guest has told so many numbers more, and returns the last one.
+  /// Waits until the guest has printed `count` more numbers, and returns the last one.
   int awaitMore(int count) throws IOException {
     long enough = told() + count;
     long end = System.nanoTime() + LONGEST.toNanos();
     while (told() < enough) {
       if (!process.isAlive() || System.nanoTime() > end) {
-        throw new IOException("the guest does not count on: " + Files.readString(log).strip());
+        throw new IOException("the guest has stopped counting: " + Files.readString(log).strip());
       }
       pause();
     }
     return numbers().reduce(0, (_, last) -> last);
   }
 
-  /// The first number behind so many others that is lower than the one before it: the guest has
-  /// started anew. 0 if there is none.
+  /// The first number after `lines` lines that is lower than its predecessor, which shows a
+  /// restart; 0 if there is none.
   int firstBack(long lines) throws IOException {
     int before = 0;
     for (int number : numbers().skip(lines - 1).toArray()) {
@@ -113,7 +112,7 @@ final class DemoVm implements Closeable {
     }
   }
 
-  /// Ends QEMU, which flushes its disks first.
+  /// Stops QEMU, which flushes its disks first.
   @Override
   public void close() throws IOException {
     process.destroy();
@@ -124,7 +123,7 @@ final class DemoVm implements Closeable {
     } catch (InterruptedException e) {
       process.destroyForcibly();
       Thread.currentThread().interrupt();
-      throw new IOException("interrupted while QEMU ended", e);
+      throw new IOException("interrupted while waiting for QEMU to exit", e);
     }
   }
 }

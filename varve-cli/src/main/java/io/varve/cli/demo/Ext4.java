@@ -33,7 +33,7 @@ final class Ext4 {
     Path script = scratch.resolve("debugfs.commands");
     Files.writeString(script, String.join("\n", commands) + "\n");
     String said = debugfs.must("-w", "-f", script, image);
-    // debugfs ends with 0 whatever its commands did.
+    // debugfs exits with 0 even if a command fails.
     for (String sign : List.of("File not found", "No such", "Could not allocate", "No space")) {
       if (said.contains(sign)) {
         throw new IOException("debugfs could not change the files: " + said.strip());
@@ -58,7 +58,10 @@ final class Ext4 {
     Path out = scratch.resolve("dumped");
     Files.deleteIfExists(out);
     debugfs.must("-R", "dump " + file + " " + out, image);
-    return Files.exists(out) ? Files.readAllBytes(out) : new byte[0];
+    if (!Files.exists(out)) {
+      throw new IOException("debugfs cannot read " + file + " in " + image);
+    }
+    return Files.readAllBytes(out);
   }
 
   /// The text of a small file of the image, on one line.
@@ -66,14 +69,18 @@ final class Ext4 {
     return new String(content(image, file, scratch), StandardCharsets.UTF_8).strip();
   }
 
-  /// Where the first byte of a file lies in the disk.
+  /// The disk offset of the first byte of a file.
   long offsetOf(Path image, String file) throws IOException {
     String said = debugfs.must("-R", "bmap " + file + " 0", image);
-    String block = said.lines().filter(l -> l.strip().matches("\\d+")).findFirst().orElse("0");
+    String block =
+        said.lines()
+            .filter(l -> l.strip().matches("\\d+"))
+            .findFirst()
+            .orElseThrow(() -> new IOException("debugfs cannot map " + file + ": " + said.strip()));
     return Long.parseLong(block.strip()) * BLOCK;
   }
 
-  /// What e2fsck says of the whole file system; it only reads.
+  /// Runs a read-only e2fsck.
   Tool.Result check(Path image) throws IOException {
     return e2fsck.run("-f", "-n", image);
   }

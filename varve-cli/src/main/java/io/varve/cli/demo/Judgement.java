@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// The last word, by the makers of the format: every file checked, every state compared.
+/// Checks every image and compares every disk and snapshot with its reference.
 final class Judgement {
   private final Scene scene;
 
@@ -21,7 +21,7 @@ final class Judgement {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("The verdicts");
+    scene.narrator.scene("Verify all disks and snapshots");
     List<String> wrong = new ArrayList<>();
     for (Map.Entry<String, String> state : scene.expected().entrySet()) {
       if (!scene.reads(state.getKey(), state.getValue())) {
@@ -31,12 +31,11 @@ final class Judgement {
     scene.verdicts.add(
         wrong.isEmpty(),
         wrong.isEmpty()
-            ? "varve: all %d disks and snapshots read like their references"
+            ? "varve: all %d disks and snapshots match their references"
                 .formatted(scene.expected().size())
-            : "varve: these do not read like their references: " + String.join(", ", wrong));
+            : "varve: these do not match their references: " + String.join(", ", wrong));
     if (scene.qemuImg.isEmpty()) {
-      scene.narrator.say(
-          "QEMU is not installed: its verdict is missing (apt-get install qemu-utils adds it)");
+      scene.narrator.say("skipped: qemu-img is not installed (Debian: apt-get install qemu-utils)");
       return;
     }
     scene.checkByQemu();
@@ -63,7 +62,7 @@ final class Judgement {
             : "qemu-img compare: " + String.join("; ", bad));
   }
 
-  /// A layer is compared where it lies; a snapshot inside a file is taken out by QEMU first.
+  /// Compares a layer in place. QEMU first extracts an internal snapshot.
   private Tool.Result compare(Tool qemuImg, Varve varve, String source, String reference)
       throws IOException {
     DiskAddress address = DiskAddress.parse(source);

@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/// How the demo tells its story: numbered scenes, commands behind a `$`, what they print, verdicts
-/// behind a mark, and figures at the right edge.
+/// Prints the demo: numbered sections, commands and their output, checks, and right-aligned
+/// figures.
 final class Narrator {
   private static final int WIDTH = 100;
 
@@ -58,7 +58,7 @@ final class Narrator {
   }
 
   void verdict(boolean good, String text) {
-    String mark = terminal.unicode() ? (good ? "✓" : "✗") : (good ? "ok:" : "BAD:");
+    String mark = terminal.unicode() ? (good ? "✓" : "✗") : (good ? "ok:" : "FAILED:");
     out.println("   " + (good ? mark : bold(mark)) + " " + text);
     terminal.flush();
   }

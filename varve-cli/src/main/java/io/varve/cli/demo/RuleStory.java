@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// What the pool decides, and that the files alone are the truth.
+/// Shows a pool's capability rules, and recovery from a lost catalog.
 final class RuleStory {
   private final Scene scene;
 
@@ -16,16 +16,16 @@ final class RuleStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("The pool decides, and every refusal names its cure");
+    scene.narrator.scene("A pool refuses unsafe operations and names the fix");
     scene.refused("clone", "fast", ComputeStory.DISK, "desk");
     scene.quietly("pool", "add-host", "main", "host-1");
     scene.varve("pool", "add-host", "main", "host-2");
     scene.refused("snapshot", "create", "main/shop@friday");
     scene.quietly("pool", "add-witness", "main", "witness-1");
-    scene.narrator.say("a witness joins:");
+    scene.narrator.say("after adding a witness:");
     scene.varve("snapshot", "create", "main/shop@friday");
     scene.expect("main/shop@friday", "tuesday");
-    scene.narrator.scene("The files alone: the catalog is lost, and rebuilt from the layers");
+    scene.narrator.scene("Lose the catalog and rebuild it from the pool");
     List<String> before = scene.printed("snapshot", "list", "-H", "-p", "main/shop");
     try (Stream<Path> files = Files.list(scene.home)) {
       for (Path file : files.filter(f -> f.getFileName().toString().contains(".db")).toList()) {
@@ -37,7 +37,7 @@ final class RuleStory {
     scene.varve("snapshot", "list", "main/shop");
     scene.verdicts.add(
         before.equals(scene.printed("snapshot", "list", "-H", "-p", "main/shop")),
-        "the tree is the one from before");
+        "the snapshot tree is unchanged");
     scene.quietly("pool", "create", "san", scene.externalPool().toString(), "--kind", "external");
     scene.quietly(
         "disk",

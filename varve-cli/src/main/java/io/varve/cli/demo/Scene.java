@@ -22,8 +22,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/// What all parts of the demo share: the folder, the tools, the references, and the ways to act:
-/// type a command, be the guest, look inside. For one thread.
+/// The state that all parts of the demo share: its directory, tools and reference images. Not
+/// thread-safe.
 final class Scene {
   final Path folder;
   final Path home;
@@ -58,47 +58,45 @@ final class Scene {
     return folder.resolve("san");
   }
 
-  /// A raw image made beside Varve: what the disk must read like.
+  /// A raw image, created without Varve, that a disk must match.
   Path reference(String name) {
     return references.computeIfAbsent(name, n -> folder.resolve("reference-" + n + ".raw"));
   }
 
-  /// Types a command that must succeed, shows it with what it prints and costs.
+  /// Runs a command that must succeed, and shows its output and cost.
   void varve(String... arguments) throws IOException {
     Ran ran = run(arguments);
     narrator.command("varve " + String.join(" ", arguments), ran.figures());
     narrator.lines(ran.lines());
     if (ran.code() != 0) {
-      throw new IOException("the command above ended with " + ran.code());
+      throw new IOException("the command above exited with status " + ran.code());
     }
   }
 
-  /// Types a command that must be refused, with a reason and a cure.
+  /// Runs a command that must be refused with a reason and a fix.
   void refused(String... arguments) throws IOException {
     Ran ran = run(arguments);
     narrator.command("varve " + String.join(" ", arguments), "");
     narrator.lines(ran.lines());
     if (ran.code() != 1 || ran.lines().stream().noneMatch(line -> line.contains("cure:"))) {
-      verdicts.add(false, "this should have been refused with a reason and a cure");
+      verdicts.add(false, "this should have been refused with a reason and a fix");
     }
   }
 
-  /// What a command prints, which must succeed.
+  /// Returns the output of a command that must succeed.
   List<String> printed(String... arguments) throws IOException {
     Ran ran = run(arguments);
     if (ran.code() != 0) {
-      throw new IOException("varve " + String.join(" ", arguments) + " ended with " + ran.code());
+      narrator.lines(ran.lines());
+      throw new IOException(
+          "varve " + String.join(" ", arguments) + " exited with status " + ran.code());
     }
     return ran.lines();
   }
 
   /// Runs a command without showing it; it must succeed.
   void quietly(String... arguments) throws IOException {
-    Ran ran = run(arguments);
-    if (ran.code() != 0) {
-      narrator.lines(ran.lines());
-      throw new IOException("varve " + String.join(" ", arguments) + " ended with " + ran.code());
-    }
+    printed(arguments);
   }
 
   private record Ran(int code, List<String> lines, Duration time, long grownBytes) {
@@ -133,8 +131,8 @@ final class Scene {
     return host.open(home);
   }
 
-  /// Lets the guest of a disk change files: the change goes into a reference beside Varve, and the
-  /// blocks in which that differs from the one before go into the disk.
+  /// Simulates a guest: changes files in a new reference image, and writes the changed blocks to
+  /// the disk.
   void guest(String deed, String disk, String before, String after, String... commands)
       throws IOException {
     Path old = reference(before);
@@ -144,7 +142,7 @@ final class Scene {
     again(deed, disk, before, after);
   }
 
-  /// Lets the guest of another disk make a change that is known already.
+  /// Repeats an earlier change on another disk.
   void again(String deed, String disk, String before, String after) throws IOException {
     long start = System.nanoTime();
     long allocated = allocated();
@@ -174,7 +172,7 @@ final class Scene {
     cp.must("--sparse=always", "--reflink=auto", from, to);
   }
 
-  /// Looks inside a disk or snapshot with ext4's own tools, and holds it against a reference.
+  /// Inspects a disk or snapshot with e2fsprogs, and compares it with a reference.
   void look(String source, String reference) throws IOException {
     Path raw = export(source);
     List<String> data = ext4.names(raw, "/data");
@@ -188,15 +186,15 @@ final class Scene {
     boolean same = Files.mismatch(raw, reference(reference)) < 0;
     verdicts.add(
         check.ok() && same,
-        "e2fsck: %s; every byte %s the reference '%s'"
+        "e2fsck: %s; content %s the reference '%s'"
             .formatted(
                 check.ok() ? "clean" : "DAMAGED: " + check.firstLine(),
-                same ? "is that of" : "is NOT that of",
+                same ? "matches" : "does NOT match",
                 reference));
     Files.delete(raw);
   }
 
-  /// True if the disk or snapshot reads byte for byte like the reference.
+  /// True if the disk or snapshot is identical to the reference.
   boolean reads(String source, String reference) throws IOException {
     Path raw = export(source);
     boolean same = Files.mismatch(raw, reference(reference)) < 0;
@@ -210,7 +208,7 @@ final class Scene {
     return raw;
   }
 
-  /// Lets QEMU check every image file of both pools, where it is installed.
+  /// Runs `qemu-img check` on every image of both pools, if it is installed.
   void checkByQemu() throws IOException {
     if (qemuImg.isEmpty()) {
       return;
@@ -231,12 +229,12 @@ final class Scene {
             : "qemu-img check: " + String.join("; ", bad));
   }
 
-  /// Notes what a disk or snapshot must read like to the end.
+  /// Records the reference that a disk or snapshot must match at the end.
   void expect(String source, String reference) {
     expected.put(source, reference);
   }
 
-  /// A disk or snapshot is gone.
+  /// Removes the expectation for a deleted disk or snapshot.
   void forget(String source) {
     expected.remove(source);
   }

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 
-/// Storage snapshots: taken, reverted to, branched from.
+/// Takes storage snapshots, reverts to them and branches from them.
 final class StorageStory {
   private static final String DISK = "main/shop";
   private static final int LOCKED_BYTES = 8 << 20;
@@ -23,7 +23,7 @@ final class StorageStory {
 
   void tell() throws IOException {
     makeGuestFiles();
-    scene.narrator.scene("Two places for disks, and the server's disk in both");
+    scene.narrator.scene("Create a virtual and an external pool, and import the disk into both");
     Files.createDirectories(scene.externalPool());
     scene.varve("pool", "create", "main", scene.virtualPool().toString());
     scene.varve("pool", "create", "san", scene.externalPool().toString(), "--kind", "external");
@@ -32,12 +32,12 @@ final class StorageStory {
     scene.varve("disk", "import", ComputeStory.DISK, image);
     scene.look(DISK, "start");
     takeAndLose();
-    comeBackAndBranch();
-    whereItLies();
+    revertAndBranch();
+    locateBlocks();
   }
 
   private void takeAndLose() throws IOException {
-    scene.narrator.scene("Storage snapshots (redirect on write): a file per state");
+    scene.narrator.scene("Storage snapshots (redirect-on-write): one file for each snapshot");
     scene.varve("snapshot", "create", DISK + "@monday");
     scene.guest(
         "takes new orders",
@@ -61,8 +61,8 @@ final class StorageStory {
     scene.look(DISK, "wednesday");
   }
 
-  private void comeBackAndBranch() throws IOException {
-    scene.narrator.scene("Back to any state, keeping the rest; a branch");
+  private void revertAndBranch() throws IOException {
+    scene.narrator.scene("Revert to any snapshot without losing the others, and branch");
     scene.varve("snapshot", "revert", DISK + "@monday", "--keep-as", "wednesday");
     scene.look(DISK, "start");
     scene.guest(
@@ -85,12 +85,12 @@ final class StorageStory {
     scene.expect(DISK + "@plan-b", "plan-b");
   }
 
-  private void whereItLies() throws IOException {
-    scene.narrator.scene("Index and data: where a guest block lies");
+  private void locateBlocks() throws IOException {
+    scene.narrator.scene("Index and data: where a guest block is stored");
     Path now = scene.reference("tuesday");
     for (String file : List.of(SampleFiles.ORDERS, "/data/tuesday.csv")) {
       long offset = scene.ext4.offsetOf(now, file);
-      scene.narrator.say("%s begins at 0x%x of the disk".formatted(file, offset));
+      scene.narrator.say("%s starts at disk offset 0x%x".formatted(file, offset));
       scene.varve("where", DISK, "0x" + Long.toHexString(offset), "4K");
     }
   }

@@ -4,7 +4,7 @@ package io.varve.cli.demo;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What was found right and wrong in the course of the demo; each is printed as it is found.
+/// The results of the demo's checks.
 final class Verdicts {
   private final Narrator narrator;
   private final List<String> bad = new ArrayList<>();
@@ -14,7 +14,7 @@ final class Verdicts {
     this.narrator = narrator;
   }
 
-  /// Prints one verdict and keeps it.
+  /// Prints and records one result.
   void add(boolean right, String text) {
     narrator.verdict(right, text);
     if (right) {

@@ -12,7 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/// A VM that runs: it is snapshotted while it writes, and goes back in place.
+/// Snapshots a running VM while it writes, and reverts it.
 final class VmStory {
   private static final String DISK = "main/kiosk";
   private static final int SOME = 10;
@@ -26,10 +26,10 @@ final class VmStory {
   }
 
   void tell() throws IOException {
-    scene.narrator.scene("A VM that runs: a snapshot while it writes, and back in place");
+    scene.narrator.scene("Snapshot and revert a running VM");
     if (qemu.isEmpty()) {
       scene.narrator.say(
-          "left out: qemu-system-x86_64 is not installed (Debian: apt-get install"
+          "skipped: qemu-system-x86_64 is not installed (Debian: apt-get install"
               + " qemu-system-x86)");
       return;
     }
@@ -59,17 +59,15 @@ final class VmStory {
     scene.varve("vm", "snapshot", "kiosk@noon");
     int kept = number(DISK + "@noon");
     scene.narrator.guest(
-        "has counted on to number %d; @noon holds number %d".formatted(vm.awaitMore(SOME), kept),
-        "");
+        "has reached number %d; @noon contains number %d".formatted(vm.awaitMore(SOME), kept), "");
     long told = vm.told();
     scene.varve("vm", "revert", "kiosk@noon", "--restart", "--yes");
     vm.awaitMore(SOME);
     int first = vm.firstBack(told);
-    scene.verdicts.add(
-        first == kept + 1, "the guest started anew, and went on with number " + first);
+    scene.verdicts.add(first == kept + 1, "the guest restarted and continued with number " + first);
   }
 
-  /// The number that a state of the disk holds.
+  /// Reads the counter from a disk or snapshot.
   private int number(String state) throws IOException {
     Path raw = scene.folder.resolve("number.raw");
     scene.quietly("disk", "export", state, raw.toString(), "--format", "raw");

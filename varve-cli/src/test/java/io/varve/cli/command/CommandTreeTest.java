@@ -42,7 +42,7 @@ class CommandTreeTest {
   @Test
   void explainsItselfWhereNothingIsAsked() {
     assertThat(run()).isEqualTo(ExitCode.USAGE);
-    assertThat(err()).contains("Usage: varve").contains("a state, not a backup");
+    assertThat(err()).contains("Usage: varve").contains("is not a backup");
     assertThat(out()).isEmpty();
   }
 
@@ -139,7 +139,7 @@ class CommandTreeTest {
   @Test
   void aWrongWordOfAListNamesTheRightOnes() {
     assertThat(run("pool", "create", "a", "/x", "--kind", "nfs")).isEqualTo(ExitCode.USAGE);
-    assertThat(err()).contains("--kind: expected one of virtual, external and not 'nfs'");
+    assertThat(err()).contains("--kind: expected one of virtual, external but got 'nfs'");
   }
 
   @Test
@@ -148,7 +148,7 @@ class CommandTreeTest {
     assertThat(err())
         .contains("\"code\" : \"usage\"")
         .contains("\"message\" : \"disk create needs SIZE\"")
-        .contains("\"cure\" : \"write: varve disk create [options] [POOL/]NAME SIZE");
+        .contains("\"cure\" : \"usage: varve disk create [options] [POOL/]NAME SIZE");
     assertThat(out()).isEmpty();
   }
 

@@ -41,7 +41,7 @@ class ConfirmationTest {
   void takesYesAndNothingElseForAYes(String typed, boolean agreed) throws IOException {
     assertThat(Confirmation.given(terminal(typed + "\nrest", true), false, "Deletes x."))
         .isEqualTo(agreed);
-    assertThat(err.toString(StandardCharsets.UTF_8)).isEqualTo("Deletes x.\nGo on? [y/N] ");
+    assertThat(err.toString(StandardCharsets.UTF_8)).isEqualTo("Deletes x.\nContinue? [y/N] ");
   }
 
   @Test

@@ -7,8 +7,9 @@ import org.junit.jupiter.api.Test;
 
 class InterruptTest {
   @Test
-  void tellsWhatGoesOnLaterAndWhatDoesNot() {
-    assertThat(Interrupt.fate("merge", false)).endsWith("goes on with: varve job run");
-    assertThat(Interrupt.fate("import", true)).isEqualTo("Nothing is left of it; begin again.");
+  void aJobResumesAndACopyRestarts() {
+    assertThat(Interrupt.fate("merge", false)).endsWith("Resume the job with: varve job run");
+    assertThat(Interrupt.fate("import", true))
+        .isEqualTo("Its partial output was removed; run it again.");
   }
 }

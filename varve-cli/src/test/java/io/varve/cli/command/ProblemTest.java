@@ -42,7 +42,7 @@ class ProblemTest {
   @Test
   void filesAreNamedWithTheReasonThatJavaLeavesOut() {
     assertThat(Problem.of(new NoSuchFileException("/x")).message())
-        .isEqualTo("/x: no such file or folder");
+        .isEqualTo("/x: no such file or directory");
     assertThat(Problem.of(new UncheckedIOException(new AccessDeniedException("/x"))).message())
         .isEqualTo("/x: permission denied");
     assertThat(Problem.of(new IOException("write: No space left on device")).cure())

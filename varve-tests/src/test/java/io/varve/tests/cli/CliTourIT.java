@@ -171,7 +171,7 @@ class CliTourIT {
     assertThat(read("d", "0", 3)).isEqualTo("new");
     Cli.Result reverted = varve.run(yes, person, "snapshot", "revert", "d@one");
     assertThat(reverted.code()).isZero();
-    assertThat(reverted.err()).contains("What was written since").contains("Go on? [y/N]");
+    assertThat(reverted.err()).contains("What was written since").contains("Continue? [y/N]");
     assertThat(read("d", "0", 3)).isEqualTo("\0\0\0");
   }
 

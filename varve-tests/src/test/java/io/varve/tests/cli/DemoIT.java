@@ -23,9 +23,9 @@ class DemoIT {
         new Cli(folder.resolve("home")).run("demo", "--dir", folder.resolve("demo").toString());
     assertThat(result.code()).as(result.out() + result.err()).isZero();
     assertThat(result.out())
-        .contains("0 bad")
+        .contains(" 0 failed")
         .contains("you are here")
-        .contains("the guest started anew")
+        .contains("the guest restarted")
         .contains("first change after snapshot")
         .doesNotContain("✗");
     assertThat(result.out().lines().filter(line -> !line.contains(folder.toString())))

@@ -90,7 +90,7 @@ class LauncherIT {
             """
                 .formatted(folder));
     assertThat(ran.err())
-        .contains("varve: the answer could not be written: No space left")
+        .contains("varve: the output could not be written: No space left")
         .doesNotContain("internal error");
   }
 
