@@ -65,10 +65,24 @@ public final class GuestFileSystem implements Closeable {
     return opener.warnings();
   }
 
+  private GuestFile find(String path) throws IOException {
+    requireAbsolute(path);
+    try {
+      return opened.files().find(path);
+    } catch (UsageException e) {
+      if (volumes().size() == 1) {
+        throw e;
+      }
+      throw new UsageException(
+          "%s, on volume %s".formatted(e.getMessage(), volume().describe()),
+          "%s, or select a volume with --partition or --volume: %s"
+              .formatted(e.cure(), Volume.describe(volumes())));
+    }
+  }
+
   /// Lists a directory. For any other file, returns its own entry.
   public List<GuestFile> list(String path) throws IOException {
-    requireAbsolute(path);
-    GuestFile found = opened.files().find(path);
+    GuestFile found = find(path);
     return found.isFolder() ? opened.files().list(path) : List.of(found);
   }
 
@@ -78,9 +92,8 @@ public final class GuestFileSystem implements Closeable {
   /// @return the guest paths of the devices, FIFOs and sockets, which are not copied
   /// @throws IOException naming each file that could not be copied; the target has all others
   public List<String> copy(String path, Path target) throws IOException {
-    requireAbsolute(path);
     Path parent = requireNew(target);
-    GuestFile source = opened.files().find(path);
+    GuestFile source = find(path);
     if (!source.hasContent()) {
       throw new UsageException(
           "%s is a %s and has no content to copy".formatted(path, source.kind().word()),

@@ -183,6 +183,8 @@ class SnapshotVolumesIT {
     Files.createSymbolicLink(bin.resolve("nbdfuse"), Path.of("/usr/bin/nbdfuse"));
     Cli bare = new Cli(folder.resolve("home"), Map.of("PATH", bin.toString()));
     assertThat(bare.ok("snapshot", "files", "d@s").out()).contains("lost+found/");
+    assertThat(bare.run("snapshot", "files", "d@s", "/etc/hosts", "--json").err())
+        .contains("no such file", "5 (LVM)");
     assertThat(bare.refused(2, "snapshot", "files", "d@s", "--volume=vg/root").err())
         .contains("apt install guestfish");
   }
