@@ -128,7 +128,7 @@ final class AdoptIT {
   void whatAFileHoldsInsideIsNamedBeforeItGoes() throws IOException {
     qemu.img("snapshot", "-c", "old", own.resolve("base.qcow2").toString()).ok();
     assertThat(bed.varve.upkeep().adopt(spec()).notes().toString())
-        .contains("snapshots inside (1)");
+        .contains("internal snapshots (1)");
     List<DiskAddress> lowest = List.of(at("web@base"));
     assertThat(bed.varve.snapshots().preview(lowest).notes())
         .containsExactly("the file of web@base also holds snapshots inside (1), which go with it");
@@ -163,7 +163,7 @@ final class AdoptIT {
     qemu.io(own.resolve("other.qcow2"), List.of("write -P 9 0 64k"));
     assertThatThrownBy(() -> bed.varve.upkeep().adopt(spec()))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("other.qcow2 stands on it too")
+        .hasMessageContaining("other.qcow2 is also backed by it")
         .hasMessageContaining("--also");
     assertThat(TestBed.files(own)).hasSize(4);
     bed.varve
@@ -194,13 +194,13 @@ final class AdoptIT {
     refused(spec(onRaw), "of format raw");
     Path far = Files.createDirectories(root.resolve("far")).resolve("far.qcow2");
     overlay(far, own.resolve("base.qcow2").toString());
-    refused(spec(far), "another folder");
+    refused(spec(far), "different folder");
     Files.createLink(own.resolve("second-name"), own.resolve("web.snap2"));
     refused(spec(), "hard links");
     Files.delete(own.resolve("second-name"));
     qemu.img("rebase", "-u", "-b", "web.snap2", "-F", "qcow2", own.resolve("base.qcow2").toString())
         .ok();
-    refused(spec(), "loops");
+    refused(spec(), "is a loop");
     assertThat(bed.layerFiles()).isEmpty();
   }
 
@@ -212,7 +212,7 @@ final class AdoptIT {
         "json:{\"driver\":\"qcow2\",\"file\":{\"driver\":\"file\",\"filename\":\"%s\"}}"
             .formatted(own.resolve("base.qcow2")));
     refused(spec(other), "protocol or options");
-    refused(spec(), "other.qcow2 stands on it too");
+    refused(spec(), "other.qcow2 is also backed by it");
     assertThat(TestBed.files(own)).hasSize(4);
   }
 

@@ -68,7 +68,7 @@ class KnownVmTest {
   void aVmThatIsGoneIsForgottenUnderItsName() throws IOException {
     Varve hasty = Varve.open(bed.config.withPause(_ -> {}));
     assertThat(hasty.vms().add("other", "fake:nobody").cure())
-        .isEqualTo("Start the VM, or forget it: varve vm remove other.");
+        .isEqualTo("Start the VM, or unregister it: varve vm remove other.");
     bed.varve.vms().remove("other");
   }
 
@@ -97,7 +97,7 @@ class KnownVmTest {
     take("one");
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.disks().requireUnused(at("a")))
-        .withMessageContaining("VM 'shop' runs on disk");
+        .withMessageContaining("VM 'shop' is running on disk");
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.disks().requireUnused(at("a@one")))
         .satisfies(e -> assertThat(e.cure()).endsWith("varve vm revert shop@one --restart."));

@@ -94,7 +94,7 @@ class VmStatesTest {
     vm.shutDown();
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
-        .withMessageContaining("not what they were");
+        .withMessageContaining("have changed since");
 
     bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
     bed.varve.vms().resume("shop");
@@ -136,7 +136,7 @@ class VmStatesTest {
 
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
-        .withMessageContaining("no memory was kept of shop@plain");
+        .withMessageContaining("no memory was saved with shop@plain");
   }
 
   @Test

@@ -19,17 +19,15 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "adopt",
     description = {
-      "Takes a chain that QEMU or libvirt made into a pool, without copying.",
-      "FILE is the newest of the chain, which the VM opens; what it stands on is found by the"
-          + " names",
-      "in the files, beside them. The files are moved into the pool and renamed there; each file",
-      "beneath becomes a snapshot, called after its file. QEMU opens them afterwards as before,",
-      "by their new names: change the VM's configuration. The VM must be down. Cut short, it is",
-      "finished at the next use of the pool, or everything is put back.",
+      "Moves a qcow2 backing chain into a pool without copying it.",
+      "FILE is the top of the chain. Each backing file becomes a snapshot that is named after the"
+          + " file. The VM must be off. The files get new names: Varve updates the definitions of"
+          + " registered libvirt VMs, and you must update any other configuration. An interrupted"
+          + " adoption is completed or rolled back at the next use of the pool.",
       "",
-      "The name of a base must come with its format (-F qcow2). Disks that share a base are"
-          + " adopted",
-      "together (--also). Bases in other folders must be named, as further FILEs.",
+      "Each backing file must be recorded with its format (-F qcow2). Adopt disks that share a"
+          + " backing file together (--also). Name backing files in other folders as further"
+          + " FILEs.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -51,7 +49,7 @@ final class AdoptAction extends Action {
   @Option(
       names = "--also",
       paramLabel = "NAME=FILE",
-      description = "another disk, which shares a base with the first")
+      description = "another disk that shares a backing file with the first")
   List<String> also = new ArrayList<>();
 
   @Option(
@@ -62,7 +60,7 @@ final class AdoptAction extends Action {
 
   @Option(
       names = "--copy",
-      description = "takes copies (shared blocks where the store can) and leaves the files alone")
+      description = "copies the files (with reflinks if possible) instead of moving them")
   boolean copy;
 
   @Option(
@@ -138,7 +136,7 @@ final class AdoptAction extends Action {
   /// How the VM learns where its disk is now. A definition of libvirt may name each file of the
   /// chain.
   private static List<String> opened(List<AdoptReport.File> files) {
-    String first = "  next: let the VM open the new file";
+    String first = "  next: point the VM at the new file";
     String changes =
         files.stream()
             .map(file -> " -e \"s|%s'|%s'|\"".formatted(file.from(), file.to()))

@@ -21,7 +21,7 @@ final class VmAddress {
   static String of(@Nullable String address, @Nullable String qmp, @Nullable String libvirt) {
     long ways = Stream.of(address, qmp, libvirt).filter(Objects::nonNull).count();
     if (ways != 1) {
-      throw unclear("vm add needs one way to reach the VM, not " + ways);
+      throw unclear("vm add needs exactly one address, not " + ways);
     }
     if (libvirt != null) {
       return LIBVIRT + libvirt;
@@ -32,7 +32,7 @@ final class VmAddress {
     String given = Objects.requireNonNull(address);
     if (given.indexOf(':') < 0) {
       throw new UsageException(
-          "'%s' is no address of a VM".formatted(given),
+          "'%s' is not a VM address".formatted(given),
           "write qmp:SOCKET or libvirt:DOMAIN, or use --qmp SOCKET or --libvirt DOMAIN");
     }
     return given.startsWith(QMP) ? socket(given.substring(QMP.length())) : given;

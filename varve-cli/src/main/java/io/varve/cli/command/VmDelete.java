@@ -23,16 +23,15 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "delete",
     description = {
-      "Deletes one snapshot of a VM, or a VM that is off: its disks in pools with all their",
-      "snapshots, the memory and the files that were kept with these, and what Varve knows of the",
-      "VM. Images in no pool stay.",
-      "VM@NAME deletes one snapshot of it, from all disks at once; the VM may run. ('vm remove'",
-      "only forgets a VM, and deletes nothing.) Fast clones of the disks live on. With --grace, or",
-      "where the pool says so, disks and snapshots can come back for a time: 'varve disk"
-          + " undelete',",
-      "'varve snapshot undelete'. The definition that libvirt has stays, unless --undefine is",
-      "there; with it go the UEFI variables and the state of the TPM, which do not come back. Of a",
-      "clone that plain QEMU runs, the UEFI variables that 'vm clone' has copied go too.",
+      "Deletes a snapshot of a VM, or a VM that is off.",
+      "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
+          + " pools with all their snapshots and saved memory, and unregisters it. Disks outside"
+          + " pools and fast clones stay. To only unregister a VM, use 'varve vm remove'.",
+      "",
+      "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
+          + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"
+          + " definition, the UEFI variables and the TPM state, which cannot be restored. For a"
+          + " plain QEMU clone, the UEFI variables that 'vm clone' copied are always deleted.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -44,7 +43,7 @@ final class VmDelete extends Action {
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
 
-  @Option(names = "--undefine", description = "the definition that libvirt has goes too")
+  @Option(names = "--undefine", description = "also deletes the libvirt definition")
   boolean undefine;
 
   @Mixin DeleteChoice choice = new DeleteChoice();
@@ -122,7 +121,9 @@ final class VmDelete extends Action {
                         String.join(", ", disks),
                         Count.of(snapshots, "snapshot")),
             undefine ? ", and its definition in libvirt" : "",
-            forGood(session, previews) ? " For good; --grace 24h keeps its disks for a day." : "",
+            forGood(session, previews)
+                ? " This cannot be undone; --grace 24h keeps its disks for a day."
+                : "",
             notes);
   }
 

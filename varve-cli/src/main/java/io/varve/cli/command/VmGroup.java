@@ -18,9 +18,8 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "vm",
     description = {
-      "VMs that run while Varve works on their disks. A VM that Varve can reach need not stop for"
-          + " a",
-      "snapshot. Varve keeps how to reach it, and asks each time which disks it has.",
+      "Manages VMs. A registered VM keeps running during snapshots. Varve records its address, and"
+          + " queries its disks for each command.",
     },
     subcommands = {
       VmGroup.Add.class,
@@ -40,12 +39,11 @@ final class VmGroup {
   @Command(
       name = "add",
       description = {
-        "Makes a VM known, so that it need not stop for a snapshot of its disks. Plain QEMU needs"
-            + " a",
-        "monitor for Varve alone: start it with -qmp unix:SOCKET,server=on,wait=off, beside other",
-        "monitors if there are any. A VM under libvirt needs its name and nothing else. Who may"
-            + " open",
-        "the socket, or talk to libvirt, may control the VM: run Varve as such a user.",
+        "Registers a VM, so that its disks can be snapshotted while it runs.",
+        "Plain QEMU needs a monitor that only Varve uses: add -qmp unix:SOCKET,server=on,wait=off"
+            + " to its command line. A libvirt domain needs only its name; Varve records its UUID"
+            + " and follows renames. Run Varve as a user who may open the socket or connect to"
+            + " libvirt.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -54,7 +52,7 @@ final class VmGroup {
         "  varve vm add shop qmp:/run/shop.qmp      # the address as Varve prints it",
       })
   static final class Add extends Action {
-    @Parameters(index = "0", paramLabel = "NAME", description = "for Varve; any that is free")
+    @Parameters(index = "0", paramLabel = "NAME", description = "the VM's name in Varve")
     String name = "";
 
     @Parameters(
@@ -62,8 +60,8 @@ final class VmGroup {
         arity = "0..1",
         paramLabel = "ADDRESS",
         description =
-            "in the place of an option: qmp:SOCKET or libvirt:DOMAIN; or"
-                + " serve:API-SOCKET#POOL/DISK,... for disks of varve serve, without a monitor")
+            "instead of an option: qmp:SOCKET or libvirt:DOMAIN; or serve:API-SOCKET#POOL/DISK,..."
+                + " for disks of varve serve, without a monitor")
     @Nullable String address;
 
     @Option(
@@ -89,8 +87,7 @@ final class VmGroup {
   @Command(
       name = "remove",
       aliases = {"rm", "forget"},
-      description =
-          "Forgets how to reach a VM. It goes on as before, and its disks stay as they are.",
+      description = "Unregisters a VM. The VM and its disks are not changed.",
       footerHeading = "%nExample:%n",
       footer = "  varve vm remove shop")
   static final class Remove extends Action {
@@ -102,7 +99,7 @@ final class VmGroup {
       session.varve().vms().remove(name);
       session.answer(
           Shapes.shape().with("removed", name),
-          "vm %s: forgotten; it goes on as before, and its disks stay as they are".formatted(name));
+          "vm %s: unregistered; the VM and its disks are unchanged".formatted(name));
     }
   }
 
@@ -111,9 +108,9 @@ final class VmGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists the VMs that Varve knows, and asks each what it does. SNAPSHOTS counts those that"
-            + " all",
-        "of its disks have.",
+        "Lists the registered VMs and their status.",
+        "SNAPSHOTS counts the snapshots that 'varve vm show' lists. The status 'saved' means that"
+            + " the next start restores a libvirt managed save.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm list", "  varve vm list 'web*'"})
@@ -121,7 +118,7 @@ final class VmGroup {
     @Parameters(
         arity = "0..1",
         paramLabel = "VM",
-        description = "only these; * and ? may stand in it")
+        description = "only matching VMs; * and ? are wildcards")
     @Nullable String name;
 
     @Override
@@ -165,12 +162,10 @@ final class VmGroup {
   @Command(
       name = "show",
       description = {
-        "Shows what a VM does, its disks and its snapshots. FILE is what the VM has open, DISK"
-            + " what",
-        "that is in a pool, or '-'. The snapshots are those that all of its disks in pools have, as"
-            + " a",
-        "tree that ends in \"you are here\"; STATE is what a guest finds in them.",
-        "With -H one line per disk: device, disk, file.",
+        "Shows the status, disks and snapshots of a VM.",
+        "FILE is what the VM has open, and DISK is its disk in a pool, or '-'. Snapshots form a"
+            + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
+            + " line per disk: device, disk, file.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve vm show shop")

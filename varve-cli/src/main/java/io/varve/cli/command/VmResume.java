@@ -12,11 +12,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "resume",
     description = {
-      "Lets a guest go on where it was at a snapshot that was taken with --memory. Go back to that",
-      "snapshot first; nothing may have been written since. libvirt then starts the VM from the",
-      "memory. Plain QEMU is started by you, with the command line that it had, the new paths of",
-      "its disks and '-incoming defer': it waits until this command comes. QEMU, machine and",
-      "devices must be those of the snapshot; what differs is named before anything happens.",
+      "Resumes a guest from a snapshot that was taken with --memory.",
+      "Revert to that snapshot first, and do not write to the disks in between. libvirt starts the"
+          + " VM itself. Start plain QEMU with its original command line, the new paths of its"
+          + " disks and '-incoming defer'. The QEMU version, machine type and devices must match"
+          + " the snapshot; differences are reported before anything changes.",
     },
     footerHeading = "%nExample:%n",
     footer = {
@@ -34,8 +34,7 @@ final class VmResume extends Action {
     VmView vm = session.varve().vms().resume(name);
     session.answer(
         Shapes.vm(vm),
-        "vm %s: goes on where it was, after %s"
-            .formatted(vm.name(), Elapsed.human(Elapsed.since(start))));
+        "vm %s: resumed in %s".formatted(vm.name(), Elapsed.human(Elapsed.since(start))));
   }
 
   /// What to do after a VM that is off went back to a state with memory.
@@ -49,7 +48,7 @@ final class VmResume extends Action {
     }
     boolean starts = vm.address().startsWith("libvirt:");
     return List.of(
-        "  its guest boots from that state, or goes on where it was: "
+        "  boot the guest, or resume it with its memory: "
             + (starts ? "" : "start QEMU with -incoming defer, then ")
             + "varve vm resume "
             + vm.name());

@@ -35,7 +35,7 @@ final class VmSnapshots {
       String[] parts = (second == null ? first : first + "@" + second).split("@", -1);
       if (parts.length != 2) {
         throw new UsageException(
-            "'%s' is no snapshot of a VM".formatted(first), "write VM@NAME, such as shop@monday");
+            "'%s' is not a VM snapshot".formatted(first), "write VM@NAME, such as shop@monday");
       }
       return new Point(parts[0], parts[1]);
     }
@@ -57,15 +57,15 @@ final class VmSnapshots {
       name = "snapshot",
       aliases = "snap",
       description = {
-        "Takes a snapshot of all disks of a VM at one instant: each has it, or none.",
-        "The VM goes on at once. The snapshot is what a power cut would leave: what the guest had",
-        "flushed is there, on all disks of the same moment. With --quiesce the guest agent flushes",
-        "and freezes the file systems for that moment. With --memory the guest can go on where it",
-        "was: see 'varve vm resume'. Its memory takes room in the pool, and the guest stands for a",
-        "part of a second. With disks on external storage it stands until all memory is written.",
+        "Takes an atomic snapshot of all disks of a VM.",
+        "By default it is crash-consistent: it contains what the guest had flushed. With --quiesce,"
+            + " the guest agent flushes and freezes the file systems first. With --memory, the"
+            + " guest can be resumed later (see 'varve vm resume'); the memory takes space in the"
+            + " pool, and the guest is paused for less than a second. On external storage it is"
+            + " paused until all memory is written.",
         "",
-        "UEFI variables, the state of a TPM and the VM's definition are kept with each snapshot.",
-        "Disks that lie in no pool are left out, by name. Each disk has the snapshot as DISK@NAME.",
+        "Each snapshot includes the UEFI variables, the TPM state and the VM's definition. Disks"
+            + " outside pools are left out and named. Each disk has the snapshot as DISK@NAME.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -85,7 +85,7 @@ final class VmSnapshots {
         description = "the guest agent flushes and freezes the file systems")
     boolean quiesce;
 
-    @Option(names = "--memory", description = "keeps the guest's memory of the same instant")
+    @Option(names = "--memory", description = "also saves the guest's memory")
     boolean memory;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
@@ -124,13 +124,11 @@ final class VmSnapshots {
       name = "revert",
       aliases = "rollback",
       description = {
-        "Makes all disks of a VM what they were at a snapshot that each of them has.",
-        "What was written since is lost, unless --keep-as names a snapshot to keep it in. A VM"
-            + " that",
-        "runs is refused: its guest would not notice that its disks have changed. With --restart",
-        "the guest starts anew from the snapshot, as after its reset button. With its disks on",
-        "external storage, a guest that runs goes on with the memory of the snapshot, if it was",
-        "kept.",
+        "Reverts the disks of a VM to a snapshot.",
+        "Changes since the last snapshot are lost, unless --keep-as saves them. Disks that are not"
+            + " part of the snapshot stay unchanged and are named. A running VM needs --restart,"
+            + " which resets the guest; a VM with a managed save is refused. On external storage, a"
+            + " running guest is resumed from the snapshot's memory, if it has any.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -150,12 +148,12 @@ final class VmSnapshots {
         description = "takes a snapshot of that name first, so that nothing on disk is lost")
     @Nullable String keepAs;
 
-    @Option(names = "--restart", description = "a guest that runs starts anew from the snapshot")
+    @Option(names = "--restart", description = "reboots a running guest from the snapshot")
     boolean restart;
 
     @Option(
         names = {"--background", "--no-wait"},
-        description = "leaves what can be merged by it to 'varve job run'")
+        description = "leaves the resulting merges to 'varve job run'")
     boolean background;
 
     @Override
@@ -170,7 +168,7 @@ final class VmSnapshots {
       LeftBehind left = LeftBehind.of(session, now(session, inPools(before)));
       String question =
           goesOn
-              ? "Takes the guest of %s back to where it was at @%s.%s"
+              ? "Reverts the disks and the memory of %s to @%s.%s"
                   .formatted(point.vm(), point.snapshot(), lost(left))
               : question(session, before, point, left);
       if (!question.isEmpty() && !session.confirmed(question)) {
@@ -185,17 +183,17 @@ final class VmSnapshots {
       VmView after = session.varve().vms().revert(point.vm(), point.snapshot(), spec);
       List<String> lines = new ArrayList<>();
       lines.add(
-          "vm %s: back to @%s in %s%s"
+          "vm %s: reverted to @%s in %s%s"
               .formatted(
                   after.name(),
                   point.snapshot(),
                   Elapsed.human(Elapsed.since(start)),
                   goesOn && after.problem() == null
-                      ? "; its guest goes on from there"
-                      : runs(before) ? "; its guest starts anew" : ""));
+                      ? "; guest resumed"
+                      : runs(before) ? "; guest restarted" : ""));
       lines.addAll(VmText.excluded("not reverted", after.excluded()));
       if (after.problem() != null) {
-        lines.add("  trouble: " + after.problem());
+        lines.add("  warning: " + after.problem());
       }
       if (!session.json()) {
         now(session, inPools(after)).forEach(disk -> lines.addAll(NewFile.lines(disk)));
@@ -222,7 +220,7 @@ final class VmSnapshots {
       }
       if (runs(vm)) {
         return restart
-            ? "Stops the guest of %s where it is, and starts it anew from @%s.%s"
+            ? "Resets the guest of %s and boots it from @%s.%s"
                 .formatted(vm.name(), point.snapshot(), lost(left))
             : "";
       }

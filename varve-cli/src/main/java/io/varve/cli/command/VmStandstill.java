@@ -28,7 +28,7 @@ final class VmStandstill {
   }
 
   static String line(String vm, String size, long bytes) {
-    return "the guest of %s stands until its memory is through: at most %s, some %s at 200 MiB/s"
+    return "the guest of %s is paused while its memory is copied: at most %s, about %s at 200 MiB/s"
         .formatted(vm, size, Elapsed.human(Duration.ofMillis(bytes * 1000 / BYTES_A_SECOND)));
   }
 
@@ -53,8 +53,7 @@ final class VmStandstill {
     return runs || !hasMemory(vm, snapshot)
         ? List.of()
         : List.of(
-            "  its guest boots from that state; to go on where it was, start it and then: varve vm"
-                + " revert "
+            "  to resume the guest with its memory, start the VM, then run: varve vm revert "
                 + vm.name()
                 + "@"
                 + snapshot);

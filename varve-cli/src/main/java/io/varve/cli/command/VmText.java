@@ -38,7 +38,7 @@ final class VmText {
   static List<String> added(VmView vm) {
     List<String> lines = new ArrayList<>(lines(vm));
     if (vm.problem() != null) {
-      lines.add("  it is known from now on, whether it runs or not");
+      lines.add("  it is registered although it cannot be reached now");
     }
     return lines;
   }
@@ -62,7 +62,7 @@ final class VmText {
       facts.row("saved", "its next start restores a managed save");
     }
     if (!vm.disks().isEmpty() && vm.snapshots().isEmpty()) {
-      facts.row("snapshots", "none that all its disks have");
+      facts.row("snapshots", "none");
     }
     List<String> lines = new ArrayList<>();
     lines.add("vm %s: %s".formatted(vm.name(), Shapes.word(vm.status())));
@@ -101,6 +101,14 @@ final class VmText {
     }
     for (VmDiskView disk : vm.disks()) {
       if (disk.disk() == null && pools.stream().anyMatch(disk.file()::startsWith)) {
+        if (VmAddress.isLibvirt(vm.address())
+            && vm.status() != VmStatus.RUNNING
+            && vm.status() != VmStatus.PAUSED) {
+          lines.add(
+              "  %s does not name the active layer of a disk: run varve doctor"
+                  .formatted(disk.device()));
+          continue;
+        }
         lines.add(
             "  %s has a snapshot open: the VM was started with an old path."
                 .formatted(disk.device()));
@@ -134,7 +142,7 @@ final class VmText {
   static List<String> taken(VmSnapshotOutcome taken, VmSnapshotSpec spec, List<DiskView> now) {
     List<String> lines = new ArrayList<>();
     lines.add(
-        "%s@%s: %s at one instant%s"
+        "%s@%s: atomic snapshot of %s%s"
             .formatted(
                 taken.vm(),
                 taken.name(),
@@ -142,24 +150,24 @@ final class VmText {
                 // libvirt does not tell how long a switch took.
                 taken.reached() == Consistency.OFF || taken.pause().isZero()
                     ? ""
-                    : "; the guest stood for " + Elapsed.human(taken.pause())));
+                    : "; guest paused for " + Elapsed.human(taken.pause())));
     lines.add("  " + consistency(spec.asked(), taken.reached()));
     lines.addAll(excluded("not in the snapshot", taken.excluded()));
 
-    taken.troubles().forEach(trouble -> lines.add("  trouble: " + trouble));
+    taken.troubles().forEach(trouble -> lines.add("  warning: " + trouble));
     now.forEach(disk -> lines.addAll(NewFile.lines(disk)));
     return lines;
   }
 
   private static String consistency(Consistency asked, Consistency reached) {
     if (reached != asked && reached != Consistency.OFF) {
-      return what(reached) + "; asked was: " + what(asked);
+      return what(reached) + "; requested: " + what(asked);
     }
     return switch (reached) {
-      case OFF -> "the VM is off: its disks are as the guest left them";
-      case MEMORY -> "with the guest's memory, as asked: it can go on where it was";
-      case QUIESCED -> "quiesced, as asked: the guest's file systems were flushed and frozen";
-      case CRASH -> "crash-consistent, as asked: what a power cut leaves";
+      case OFF -> "the VM was off";
+      case MEMORY -> "with memory: the guest can be resumed";
+      case QUIESCED -> "quiesced: the guest's file systems were flushed and frozen";
+      case CRASH -> "crash-consistent: like the disks after a power failure";
     };
   }
 
@@ -184,7 +192,7 @@ final class VmText {
             Column.left("TAKEN"),
             Column.left("STATE"),
             Column.right("MEMORY"),
-            Column.left("GOES BACK BY"));
+            Column.left("RESTORE WITH"));
     boolean inside = VmStandstill.isInside(session, vm);
     tree(vm, session.unicode())
         .forEach(line -> row(session, table, line, !inside && isResumable(vm, line.node())));
@@ -253,7 +261,7 @@ final class VmText {
         line.marks() + "@" + state.name(),
         session.time(state.created()),
         what(state.reached())
-            + (state.asked() == state.reached() ? "" : " (asked: " + what(state.asked()) + ")"),
+            + (state.asked() == state.reached() ? "" : " (requested: " + what(state.asked()) + ")"),
         state.memoryBytes() == 0 ? "-" : session.size(state.memoryBytes()),
         state.problem() != null ? "! " + state.problem() : way(resumable));
   }

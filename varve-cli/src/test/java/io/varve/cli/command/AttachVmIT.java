@@ -184,7 +184,7 @@ class AttachVmIT {
       long last = GuestNumbers.requireWhole(folder, taken);
 
       assertThat(bed.run("vm", "revert", "web@s", "--restart", "--yes"))
-          .contains("back to @s", "its guest starts anew");
+          .contains("reverted to @s", "guest restarted");
 
       console.awaitLine("writing after " + last);
       assertThat(Files.readString(console.file())).doesNotContain("I/O error");

@@ -10,7 +10,7 @@ class VmStandstillTest {
   void thePauseFollowsFromTheSizeOfTheMemory() {
     assertThat(VmStandstill.line("shop", "4.0 GiB", 4L << 30))
         .isEqualTo(
-            "the guest of shop stands until its memory is through: at most 4.0 GiB, some 20.5 s at"
-                + " 200 MiB/s");
+            "the guest of shop is paused while its memory is copied: at most 4.0 GiB, about 20.5 s"
+                + " at 200 MiB/s");
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -28,7 +29,17 @@ class VmTextTest {
   private static List<String> taken(
       boolean quiesce, Consistency reached, List<String> left, Duration pause) {
     VmSnapshotOutcome outcome =
-        new VmSnapshotOutcome("web", "monday", List.of(), left, reached, pause, List.of());
+        new VmSnapshotOutcome(
+            "web",
+            "monday",
+            List.of(),
+            left,
+            reached,
+            pause,
+            List.of(),
+            left.stream()
+                .map(device -> new ExcludedDisk(device, "file /" + device, true))
+                .toList());
     return VmText.taken(outcome, new VmSnapshotSpec(quiesce, false), List.of(SHOP));
   }
 
@@ -36,8 +47,8 @@ class VmTextTest {
   void aSnapshotTellsWhatItIsAndWhereTheDiskLiesNow() {
     assertThat(taken(false, Consistency.CRASH, List.of()))
         .containsExactly(
-            "web@monday: 1 disk at one instant; the guest stood for 12 ms",
-            "  crash-consistent, as asked: what a power cut leaves",
+            "web@monday: atomic snapshot of 1 disk; guest paused for 12 ms",
+            "  crash-consistent: like the disks after a power failure",
             "  the file of main/shop is now /srv/varve/layers/shop.qcow2");
   }
 
@@ -45,17 +56,16 @@ class VmTextTest {
   void aPauseThatNobodyHasMeasuredIsNotTold() {
     assertThat(taken(false, Consistency.CRASH, List.of(), Duration.ZERO))
         .first()
-        .isEqualTo("web@monday: 1 disk at one instant");
+        .isEqualTo("web@monday: atomic snapshot of 1 disk");
   }
 
   @Test
   void aSnapshotTellsWhatItIsNot() {
     assertThat(taken(true, Consistency.CRASH, List.of("vdb", "vdc")))
         .contains(
-            "  crash-consistent; asked was: quiesced",
-            "  not in it, because they are no files of a pool: vdb, vdc",
-            "    a disk from varve serve has snapshots of its own: varve snapshot create"
-                + " DISK@monday");
+            "  crash-consistent; requested: quiesced",
+            "  not in the snapshot: vdb (file /vdb)",
+            "  not in the snapshot: vdc (file /vdc)");
   }
 
   @Test
@@ -124,7 +134,7 @@ class VmTextTest {
             "  address    qmp:/run/web.qmp",
             "  problem    no VM listens there",
             "  cure       Start it.",
-            "  snapshots  none that all its disks have",
+            "  snapshots  none",
             "  DEVICE  DISK    FILE",
             "  -       main/a  /srv/a.qcow2");
   }

@@ -8,7 +8,7 @@ public final class NoAnswerException extends VmException {
   private static final long serialVersionUID = 1L;
 
   public NoAnswerException(String reason, @Nullable Throwable cause) {
-    this(reason, "See whether the VM still runs, then look at the disk again.", cause);
+    this(reason, "Check that the VM is still running, then check the disk.", cause);
   }
 
   public NoAnswerException(String reason, String cure, @Nullable Throwable cause) {

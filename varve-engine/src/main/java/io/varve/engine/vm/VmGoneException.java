@@ -19,7 +19,7 @@ public final class VmGoneException extends VmException {
   public VmGoneException known(String name) {
     return new VmGoneException(
         String.valueOf(getMessage()),
-        "Start the VM, or forget it: varve vm remove " + name + ".",
+        "Start the VM, or unregister it: varve vm remove " + name + ".",
         this);
   }
 }

@@ -212,7 +212,7 @@ class ForeignCureIT {
   void aPartOfAVmdkLeadsToTheFileThatNamesIt() throws IOException {
     Path whole = image("web.vmdk", "vmdk", "-o", "subformat=twoGbMaxExtentSparse");
     assertThat(varve.refused(1, "disk", "adopt", "main/d", whole.toString()).err())
-        .contains("no qcow2 image", "varve disk import main/d '" + whole + "'");
+        .contains("not a qcow2 image", "varve disk import main/d '" + whole + "'");
     Path part = whole.resolveSibling("web-s001.vmdk");
     Files.delete(whole);
     assertThat(varve.refused(1, "disk", "import", "main/d", part.toString()).err())

@@ -75,9 +75,9 @@ class ForeignSnapshotsIT {
     assertThat(varve.ok("disk", "import", "main/old", base.toString()).out())
         .contains("web.s1 beside it stands on it");
     assertThat(varve.refused(1, "disk", "adopt", "main/web", base.toString()).err())
-        .contains("name the newest file, which the VM opens: " + second);
+        .contains("name the top file, which the VM opens: " + second);
     assertThat(varve.ok("disk", "adopt", "main/web", second.toString()).out())
-        .contains("let the VM open the new file", "s|" + second + "'|");
+        .contains("point the VM at the new file", "s|" + second + "'|");
   }
 
   /// Hyper-V is not here, so a VHD of QEMU is made to what it writes at a checkpoint.

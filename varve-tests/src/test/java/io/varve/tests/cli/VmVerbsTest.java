@@ -63,7 +63,7 @@ class VmVerbsTest {
     varve.ok("vm", "add", "shop", vm.address());
 
     assertThat(varve.refused(1, "disk", "delete", "logs", "--with-snapshots").err())
-        .contains("VM 'shop' runs on disk");
+        .contains("VM 'shop' is running on disk");
     vm.end();
   }
 

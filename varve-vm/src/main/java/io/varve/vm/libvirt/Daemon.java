@@ -75,8 +75,8 @@ final class Daemon {
         if (waited.compareTo(longest) >= 0) {
           lost = true;
           throw new NoAnswerException(
-              "libvirt has not finished an order in " + longest.toMinutes() + " minutes",
-              "See whether the VM hangs (virsh domjobinfo), and end it if it does.",
+              "libvirt has not finished a request in " + longest.toMinutes() + " minutes",
+              "Check whether the VM hangs (virsh domjobinfo), and stop it if it does.",
               null);
         }
       }
@@ -86,7 +86,7 @@ final class Daemon {
   NoAnswerException hangs() {
     return new NoAnswerException(
         "libvirt does not answer at " + uri,
-        "Start its daemon anew (systemctl restart libvirtd, or virtqemud): VMs go on meanwhile.",
+        "Restart its daemon (systemctl restart libvirtd, or virtqemud). VMs keep running.",
         null);
   }
 
@@ -114,7 +114,7 @@ final class Daemon {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       lost = true;
-      throw new NoAnswerException("interrupted while libvirt was waited for", e);
+      throw new NoAnswerException("interrupted while waiting for libvirt", e);
     } catch (ExecutionException e) {
       switch (e.getCause()) {
         case VmException vm -> throw vm;

@@ -69,7 +69,7 @@ final class Definition {
             .findFirst()
             .orElseThrow(() ->
                 new LibvirtException(
-                    LibvirtException.XML_ERROR, "the domain has no device free, vda to vdz"));
+                    LibvirtException.XML_ERROR, "the domain has no free device from vda to vdz"));
     Element devices = Xml.child(root(), "devices").orElseGet(() -> Xml.add(root(), "devices"));
     Element disk = Xml.add(devices, "disk");
     disk.setAttribute("device", "disk");

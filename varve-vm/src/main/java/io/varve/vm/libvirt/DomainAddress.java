@@ -29,7 +29,7 @@ record DomainAddress(String uri, String domain) {
   static DomainAddress parse(String where) throws VmException {
     if (!where.contains("://")) {
       if (where.isEmpty() || where.contains("/")) {
-        throw new VmException("'" + where + "' is no name of a domain", FORMS);
+        throw new VmException("'" + where + "' is not a domain name", FORMS);
       }
       return new DomainAddress(SYSTEM, where);
     }
@@ -40,7 +40,7 @@ record DomainAddress(String uri, String domain) {
     String uri = where.substring(0, end);
     if (!uri.startsWith("qemu:///") && !uri.startsWith("qemu+unix:///")) {
       throw new VmException(
-          "'" + uri + "' is no libvirt of this host that runs QEMU",
+          "'" + uri + "' is not the URI of a local libvirt QEMU driver",
           "Run Varve on the host where the VM runs, with an address such as"
               + " libvirt:qemu:///system#shop.");
     }

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.image.storage.LockMode;
-import io.varve.image.storage.FileAccess;
-import io.varve.image.storage.FileStorage;
-import io.varve.image.qcow2.Qcow2Options;
-import io.varve.image.qcow2.Qcow2Layer;
-import java.io.IOException;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -17,6 +11,12 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtSnapshot;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -44,8 +44,8 @@ final class DomainSnapshots implements InsideSnapshots {
   @Override
   public SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException {
     throw new VmException(
-        "libvirt takes no snapshot inside the images of a VM that runs, but with its memory",
-        "Keep the memory too (varve vm snapshot VM@NAME --memory), or shut the VM down first.");
+        "libvirt takes internal snapshots of a running VM only with its memory",
+        "Save the memory too (varve vm snapshot VM@NAME --memory), or shut the VM down first.");
   }
 
   @Override
@@ -132,7 +132,7 @@ final class DomainSnapshots implements InsideSnapshots {
   }
 
   private static String noMemory(LibvirtException e) {
-    return "The memory of the snapshot does not fit this VM, and its guest started anew: "
+    return "The memory of the snapshot does not fit this VM, so the guest was rebooted: "
         + e.getMessage()
         + ".";
   }

@@ -14,8 +14,8 @@ record MemoryStart(Domain domain, SavedMemory memory) {
   void run() throws VmException, LibvirtException {
     if (domain.state() != VmState.OFF) {
       throw new VmException(
-          "'" + domain.name() + "' runs, and its guest has a memory",
-          "Shut it down, and go back with 'varve vm revert' first.");
+          "'" + domain.name() + "' is running, so its memory cannot be replaced",
+          "Shut it down and run 'varve vm revert' first.");
     }
     Definition next = new StoredDefinition(domain).read();
     // A stored one may stand for what the host had to offer at the start.
@@ -27,8 +27,7 @@ record MemoryStart(Domain domain, SavedMemory memory) {
         throw e;
       }
       throw new VmException(
-          "libvirt does not start '%s' from its memory: %s"
-              .formatted(domain.name(), e.getMessage()),
+          "libvirt cannot restore the memory of '%s': %s".formatted(domain.name(), e.getMessage()),
           "If the definition differs from what it was at the snapshot, change it back: virsh edit '"
               + domain.name()
               + "'. Without its memory the guest boots: virsh start.",

@@ -18,7 +18,7 @@ final class Refusal {
     try {
       domain.calls().state();
     } catch (LibvirtException _) {
-      return new NoAnswerException("libvirt does not answer any more: " + e.getMessage(), e);
+      return new NoAnswerException("libvirt stopped responding: " + e.getMessage(), e);
     }
     return new VmException(
         "libvirt refused for '" + domain.name() + "': " + e.getMessage(), cure(e), e);
@@ -33,10 +33,9 @@ final class Refusal {
           LibvirtException.OPERATION_DENIED ->
           "Run Varve as root, or as a user in the group libvirt.";
       case LibvirtException.AGENT_UNRESPONSIVE ->
-          "See whether qemu-guest-agent runs in the guest, or do not ask it to freeze.";
+          "Check that qemu-guest-agent is running in the guest, or omit --quiesce.";
       case LibvirtException.ARGUMENT_UNSUPPORTED ->
-          "Give the domain a channel named org.qemu.guest_agent.0, or do not ask the guest to"
-              + " freeze.";
+          "Give the domain a channel named org.qemu.guest_agent.0, or omit --quiesce.";
       default -> "";
     };
   }

@@ -36,10 +36,10 @@ class DomainAddressTest {
             VmException.class, e -> assertThat(e.cure()).contains("qemu:///session#shop"));
   }
 
-  /// The disks of such a VM are no files of this host.
+  /// The disks of such a VM are no files local libvirt.
   @ParameterizedTest
   @ValueSource(strings = {"qemu+ssh://far/system#shop", "qemu://far/system#shop", "xen:///#shop"})
   void refusesOtherHostsAndHypervisors(String where) {
-    assertThatThrownBy(() -> DomainAddress.parse(where)).hasMessageContaining("of this host");
+    assertThatThrownBy(() -> DomainAddress.parse(where)).hasMessageContaining("local libvirt");
   }
 }

@@ -118,7 +118,7 @@ class DomainSnapshotsIT {
 
       SwitchOutcome back = vm.inside().load(disks, "small");
       assertThat(back.memory()).isFalse();
-      assertThat(back.troubles()).singleElement().asString().contains("started anew");
+      assertThat(back.troubles()).singleElement().asString().contains("was rebooted");
       assertThat(vm.inside().settle()).isTrue();
       vm.inside().forget();
       daemon.console("shop").awaitLine(BOOTS);

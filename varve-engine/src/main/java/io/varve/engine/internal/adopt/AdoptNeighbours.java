@@ -65,11 +65,11 @@ final class AdoptNeighbours {
     if (base != null && adopted.contains(FileKey.of(base)) && !adopted.contains(FileKey.of(file))) {
       throw AdoptScan.refused(
           base,
-          file + " stands on it too, and is not among the disks to adopt",
-          "If both are of one disk, name the newest file, which the VM opens: "
+          file + " is also backed by it, and is not among the disks to adopt",
+          "If both belong to one disk, name the top file, which the VM opens: "
               + ShellWord.of(newest(file))
-              + ". Of two disks, adopt both at once (--also POOL/NAME=FILE), or make the other one"
-              + " independent first: qemu-img rebase -f qcow2 -b '' "
+              + ". If they are two disks, adopt both at once (--also POOL/NAME=FILE), or make the"
+              + " other one independent first: qemu-img rebase -f qcow2 -b '' "
               + ShellWord.of(file));
     }
   }

@@ -83,7 +83,7 @@ public final class AdoptScan {
         throw new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
             base + " is in none of the chains",
-            "Leave it out, or name the file that stands on it.");
+            "Omit it, or name the overlay that it backs.");
       }
     }
     requireTops();
@@ -107,19 +107,19 @@ public final class AdoptScan {
     while (file != null) {
       FileKey key = FileKey.of(file);
       if (!own.add(key)) {
-        throw refused(file, "the chain loops: it stands on itself", "Mend the chain first.");
+        throw refused(file, "its backing chain is a loop", "Repair the chain first.");
       }
       if (above != null && !named.contains(key) && !isBeside(file, above)) {
         throw refused(
             file,
-            "it lies in another folder than " + above + ", which names it as its base",
-            "Name it too, if it belongs to the chain: names inside an image are not followed to"
-                + " other folders unasked.");
+            "it is in a different folder than " + above + ", which names it as its backing file",
+            "Name it too, if it belongs to the chain: backing files in other folders must be named"
+                + " explicitly.");
       }
       Found known = found.get(key);
       if (known != null) {
         if (above == null) {
-          throw refused(file, "it was named twice, or another of the disks stands on it", "");
+          throw refused(file, "it was named twice, or it backs another of the disks", "");
         }
         return;
       }
@@ -138,15 +138,17 @@ public final class AdoptScan {
     if (backing.format() == null) {
       throw refused(
           file,
-          "it names the base '" + backing.name() + "' without its format, which is never guessed",
-          "State it, if it is a qcow2 file: qemu-img rebase -u -f qcow2 -b %s -F qcow2 %s. Else make one image of both, and import that: %s"
+          "it names the backing file '"
+              + backing.name()
+              + "' without its format, which is never guessed",
+          "State it, if it is a qcow2 file: qemu-img rebase -u -f qcow2 -b %s -F qcow2 %s. Otherwise flatten the chain and import the result: %s"
               .formatted(ShellWord.of(backing.name()), ShellWord.of(file), flattened(file)));
     }
     if (!LayerFormat.QCOW2.id().equals(backing.format())) {
       throw refused(
           file,
-          "its base '" + backing.name() + "' is of format " + backing.format(),
-          "Make one image of both, and import that: " + flattened(file));
+          "its backing file '" + backing.name() + "' is of format " + backing.format(),
+          "Flatten the chain and import the result: " + flattened(file));
     }
     try {
       Path base = OpenGate.anyPlainFile().admit(file, backing);
@@ -154,9 +156,9 @@ public final class AdoptScan {
     } catch (BackingChainException _) {
       throw refused(
           file,
-          "it names its base with a protocol or options: '" + backing.name() + "'",
-          "If that is a file of this host, write its plain name, which moves no data:"
-              + " qemu-img rebase -u -f qcow2 -b NAME -F qcow2 "
+          "it names its backing file with a protocol or options: '" + backing.name() + "'",
+          "If that is a file of this host, write its plain name, which moves no data: qemu-img"
+              + " rebase -u -f qcow2 -b NAME -F qcow2 "
               + ShellWord.of(file));
     }
   }
@@ -172,10 +174,10 @@ public final class AdoptScan {
     Path beside = file.resolveSibling(name);
     throw refused(
         file,
-        "its base " + base + " is not there",
+        "its backing file " + base + " does not exist",
         Files.exists(beside)
-            ? "If it is " + beside + ", name that file too, behind this one."
-            : "Find it, and name that file too, behind this one.");
+            ? "If it is " + beside + ", name that file too, after this one."
+            : "Find it, and name that file too, after this one.");
   }
 
   private static String flattened(Path file) {
@@ -199,10 +201,10 @@ public final class AdoptScan {
     for (Path at = file.toAbsolutePath().getParent(); at != null; at = at.getParent()) {
       if (PoolFile.isIn(at)) {
         String rescan = "varve pool rescan " + ShellWord.of(at);
-        return "Make the pool that it belongs to known: " + rescan + "; or " + copy;
+        return "Register the pool that it belongs to: " + rescan + "; or " + copy;
       }
     }
-    return "To have a disk of its own, " + copy;
+    return "For a separate disk, " + copy;
   }
 
   private Found look(Path file, int disk, boolean top) throws IOException {
@@ -211,7 +213,7 @@ public final class AdoptScan {
       if (layer.identity().isPresent()) {
         throw refused(
             file,
-            "it is a layer of Varve's already, of disk '" + layer.identity().get().diskName() + "'",
+            "it is already a Varve layer, of disk '" + layer.identity().get().diskName() + "'",
             wayOfALayer(file, disk));
       }
       Resize.requireSize(layer.size());
@@ -219,14 +221,13 @@ public final class AdoptScan {
       int inside = layer.info().snapshots();
       if (inside > 0) {
         notes.add(
-            "%s holds snapshots inside (%d), %s"
+            "%s contains internal snapshots (%d), %s"
                 .formatted(
                     file,
                     inside,
                     top
-                        ? "and has no storage snapshots beside them. An import as another disk"
-                            + " makes them: varve disk import %s-2 \"$(varve disk path %s)\""
-                                .formatted(disk(disk), disk(disk))
+                        ? "and has no storage snapshots beside them. An import as another disk makes them: varve disk import %s-2 \"$(varve disk path %s)\""
+                            .formatted(disk(disk), disk(disk))
                         : "which stay in the file and are not shown"));
       }
       BackingReference backing = layer.backing().orElse(null);
@@ -239,7 +240,7 @@ public final class AdoptScan {
     } catch (WrongFormatException _) {
       throw refused(
           file,
-          "it is no qcow2 image",
+          "it is not a qcow2 image",
           "Import it, whatever its format is: " + importing(file, disk));
     }
   }
@@ -254,13 +255,13 @@ public final class AdoptScan {
     if (Files.getAttribute(file, "unix:nlink") instanceof Integer links && links > 1) {
       throw refused(
           file,
-          "it has " + links + " names (hard links), and the others would go on naming it",
+          "it has " + links + " names (hard links), and the others would still refer to it",
           "Remove the others, or take a copy (--copy).");
     }
     if (FileKey.of(file).device() != FileKey.of(site.folder()).device()) {
       throw refused(
           file,
-          "it lies on another file system than pool '" + site.row().name() + "'",
+          "it is on a different file system than pool '" + site.row().name() + "'",
           "Take a copy (--copy), or make a pool on its file system.");
     }
   }
@@ -286,8 +287,8 @@ public final class AdoptScan {
       if (base != null && base.top) {
         throw refused(
             base.file,
-            "it is to take the writes of a disk, but " + file.file + " stands on it",
-            "Name the newest file of each chain.");
+            "it would be the active layer of a disk, but it backs " + file.file,
+            "Name the top file of each chain.");
       }
     }
   }

@@ -44,7 +44,7 @@ final class FormerFiles {
       if (file.isPresent() && Files.mismatch(file.get().file(), kept.file()) >= 0) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
-            "%s of VM '%s' has changed since @%s, and a guest that is reset keeps today's"
+            "%s of VM '%s' has changed since @%s, and a reset does not restore it"
                 .formatted(file.get().file(), vm, snapshot),
             "Shut the VM down, then revert it: varve vm revert " + vm + "@" + snapshot + ".");
       }

@@ -76,8 +76,8 @@ final class NewVm {
 
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS,
-            "VM '%s' is known already, as '%s'".formatted(vm.name(), known.name()),
-            "Use that name, or forget it first: varve vm remove " + known.name() + ".");
+            "VM '%s' is already registered as '%s'".formatted(vm.name(), known.name()),
+            "Use that name, or remove it first: varve vm remove " + known.name() + ".");
       }
     }
   }

@@ -97,7 +97,7 @@ final class StateNotes {
       state.complete();
       return state.troubles();
     } catch (IOException e) {
-      return List.of("Nothing but the disks could be kept: " + e.getMessage() + ".");
+      return List.of("Only the disks were saved: " + e.getMessage() + ".");
     }
   }
 

@@ -38,8 +38,10 @@ final class UpkeepImpl implements Upkeep {
       if (!site.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "pool '" + site.row().name() + "' is external storage: each disk is one image there",
-            "Adopt into a pool on virtual storage; one image alone is registered (disk register).");
+            "pool '"
+                + site.row().name()
+                + "' is on external storage, where each disk is a single image",
+            "Adopt into a pool on virtual storage, or use varve disk register for a single image.");
       }
       site.requirePresent();
       AdoptScan scan = new AdoptScan(parts.context(), site, spec);

@@ -65,11 +65,10 @@ final class UsedDisks {
         ProblemCode.VM_RUNS,
         "a client of varve serve has disk '" + address + "' open",
         target == null
-            ? "Shut its VM down first. Its guest can also let go of the disk, and get it again:"
-                + " varve detach "
+            ? "Shut its VM down first. Or unplug the disk from the running guest: varve detach "
                 + address
                 + " --vm VM --live."
-            : "Shut its VM down first; or put all its disks back and let its guest start anew: "
+            : "Shut its VM down first, or revert all its disks and reboot it: "
                 + restart(parts, address, target)
                 + ".",
         e);
@@ -100,7 +99,7 @@ final class UsedDisks {
       }
       String restart =
           target != null
-              ? "; or put all its disks back and let its guest start anew: varve vm revert "
+              ? ", or revert all its disks and reboot it: varve vm revert "
                   + runner.name()
                   + "@"
                   + target
@@ -108,7 +107,7 @@ final class UsedDisks {
               : "";
       return new RefusedException(
           ProblemCode.VM_RUNS,
-          "VM '" + runner.name() + "' runs on disk '" + found.address() + "'",
+          "VM '" + runner.name() + "' is running on disk '" + found.address() + "'",
           "Shut it down first" + restart + ".",
           e);
     }

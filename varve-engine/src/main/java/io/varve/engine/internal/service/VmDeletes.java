@@ -150,7 +150,7 @@ final class VmDeletes {
     try {
       return ofDisks.previewDelete(disk, true);
     } catch (DamagedException e) {
-      String note = "what it frees cannot be told: " + e.reason();
+      String note = "the space it frees is unknown: " + e.reason();
       return new DeletePreview(List.of(), 0, 0, 0, 0, List.of(), List.of(), List.of(note));
     }
   }
@@ -212,8 +212,8 @@ final class VmDeletes {
   private static RefusedException noDefinition(String vm) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
-        "no program keeps a definition of VM '" + vm + "'",
-        "Leave --undefine out.");
+        "there is no stored definition of VM '" + vm + "'",
+        "Omit --undefine.");
   }
 
   /// The disks that it writes to while it runs, as far as they are in pools.
@@ -222,7 +222,7 @@ final class VmDeletes {
     try (Runner runner = parts.runners().connectGuest(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
         throw new RefusedException(
-            ProblemCode.VM_RUNS, "VM '" + entry.name() + "' runs", "Shut it down first.");
+            ProblemCode.VM_RUNS, "VM '" + entry.name() + "' is running", "Shut it down first.");
       }
       ManagedSave saved = runner.vm().managedSave();
       if (saved != null) {
@@ -276,7 +276,7 @@ final class VmDeletes {
       throw new BusyException(
           ProblemCode.BUSY,
           "disk '" + disk.address() + "' of VM '" + vm + "' is in use, though the VM is off",
-          "End the program that has " + file + " open, then try again.");
+          "Stop the program that has " + file + " open, then retry.");
     }
   }
 }

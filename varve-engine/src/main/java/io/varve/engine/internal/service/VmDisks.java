@@ -165,8 +165,8 @@ final class VmDisks {
     throw new BusyException(
         ProblemCode.BUSY,
         "VM '%s' is still needed: %s"
-            .formatted(vm, why == null ? "a verb on it is under way" : why),
-        cure == null ? "Wait for it, then try again." : cure);
+            .formatted(vm, why == null ? "an operation on it is in progress" : why),
+        cure == null ? "Wait for it, then retry." : cure);
   }
 
   private boolean hasIntents(String vm) {
@@ -289,10 +289,10 @@ final class VmDisks {
             + "' has no disk in a pool"
             + (excluded.isEmpty() ? "" : ": " + labels(excluded)),
         image.isPresent()
-            ? "Shut it down, and take its image into a pool: varve disk adopt POOL/%s %s"
+            ? "Shut it down and move its image into a pool: varve disk adopt POOL/%s %s"
                 .formatted(vm, ShellWord.of(image.get()))
-            : "Take its images into a pool: varve disk adopt or varve disk import. A VM that has"
-                + " its disks from varve serve is known by them: varve vm add NAME"
+            : "Move its images into a pool with varve disk adopt or varve disk import. If varve"
+                + " serve provides its disks, register it by them: varve vm add NAME"
                 + " serve:SOCKET#POOL/DISK.");
   }
 
@@ -303,12 +303,12 @@ final class VmDisks {
     if (pool != null) {
       throw new BusyException(
           ProblemCode.CONFLICT,
-          "VM '%s' writes to %s, which is not what a disk of pool '%s' is now"
+          "VM '%s' writes to %s, which is not the active layer of a disk in pool '%s'"
               .formatted(vm, disk.file(), pool.name()),
-          "If it was started with an old path, shut it down and start it with the file that"
-              + " 'varve disk path DISK' prints. Else let 'varve doctor "
+          "If it was started with an old path, shut it down and start it with the file that 'varve"
+              + " disk path DISK' prints. To repair a libvirt definition: varve doctor "
               + pool.name()
-              + "' tell what is wrong.");
+              + " --fix");
     }
   }
 
@@ -352,7 +352,7 @@ final class VmDisks {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
           "disk '%s' is not the one that VM '%s' had".formatted(disk.address(), vm),
-          "Start the VM, so that it can be asked for its disks.");
+          "Start the VM, so that Varve can query its disks.");
     }
     return found;
   }

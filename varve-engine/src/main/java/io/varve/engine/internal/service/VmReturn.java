@@ -127,8 +127,8 @@ final class VmReturn {
       if (snapshot == null || !snapshot.equals(unchangedSince(disk))) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
-            "the disks of VM '" + vm + "' are not what they were at one snapshot",
-            "Go back first: varve vm revert " + vm + "@SNAPSHOT.");
+            "the disks of VM '" + vm + "' have changed since the last snapshot or revert",
+            "Revert first: varve vm revert " + vm + "@SNAPSHOT.");
       }
     }
     KeptState state = coverage == null ? null : coverage.state();
@@ -137,24 +137,24 @@ final class VmReturn {
     if (state == null || memory == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "no memory was kept of " + vm + "@" + snapshot,
-          "Start the VM as always: its guest boots from that state.");
+          "no memory was saved with " + vm + "@" + snapshot,
+          "Start the VM normally: the guest boots from the snapshot.");
     }
     String definition = state.definition();
     String program = state.record().program();
     if (definition == null || program == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "nobody noted what VM '" + vm + "' was started with, and its memory fits no other",
-          "Start the VM as always: its guest boots from that state.");
+          "the snapshot lacks the definition of VM '" + vm + "', which its memory requires",
+          "Start the VM normally: the guest boots from the snapshot.");
     }
     try (Runner runner = parts.runners().connect(vm)) {
       runner.vm().goOn(new SavedMemory(memory, program, definition));
     } catch (VmGoneException e) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "nothing waits for the memory of VM '" + vm + "': " + e.getMessage(),
-          "Start it again as 'varve vm resume --help' tells.",
+          "no QEMU is waiting for the memory of VM '" + vm + "': " + e.getMessage(),
+          "Start QEMU with -incoming defer; see 'varve vm resume --help'.",
           e);
     }
   }

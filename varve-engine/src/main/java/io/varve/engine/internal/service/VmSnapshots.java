@@ -246,7 +246,7 @@ final class VmSnapshots {
             .toList();
     return without.isEmpty() || without.size() == state.record().disks().size()
         ? null
-        : "no snapshot is left of " + String.join(", ", without);
+        : "the snapshot was deleted on " + String.join(", ", without);
   }
 
   /// Its disk, or the device where that was deleted.

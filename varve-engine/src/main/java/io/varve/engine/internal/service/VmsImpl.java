@@ -171,14 +171,13 @@ final class VmsImpl implements Vms {
     if (!own.runs() && spec.quiesce()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "VM '" + name + "' is off, and no guest is there to freeze its file systems",
-          "Leave --quiesce out: what a guest left when it was shut down is whole.");
+          "VM '" + name + "' is off, so its file systems cannot be frozen",
+          "Omit --quiesce: a guest that was shut down has flushed its file systems.");
     }
     if (own.runs() && spec.memory()) {
       own.requireForMemory(
           name,
-          "Take their images into a pool (varve disk adopt, import or register), or leave the"
-              + " memory out.");
+          "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
     }
     return parts
         .verbs()
@@ -281,9 +280,9 @@ final class VmsImpl implements Vms {
       if (own.runs() && !spec.restart() && !inside) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
-            "VM '" + name + "' runs, and its guest would not notice that its disks are others",
-            "Shut it down first; or let it start anew from the snapshot (--restart); or look at the"
-                + " state beside it: varve clone fast "
+            "VM '" + name + "' is running, and its disks cannot be reverted under the guest",
+            "Shut it down, or reboot it from the snapshot (--restart). To inspect the snapshot"
+                + " instead: varve clone fast "
                 + disks.found(own).getFirst().address()
                 + "@"
                 + snapshot
@@ -403,10 +402,10 @@ final class VmsImpl implements Vms {
       if (own.state() == VmState.RUNNING) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
-            "VM '" + name + "' runs already, and there is nothing to resume",
-            "To take it back to a snapshot, see 'varve vm revert --help'.");
+            "VM '" + name + "' is already running",
+            "To revert it to a snapshot, see 'varve vm revert --help'.");
       }
-      own.requireForMemory(name, "Start the VM as always: its guest boots from that state.");
+      own.requireForMemory(name, "Start the VM normally: the guest boots from the snapshot.");
       parts
           .verbs()
           .onDisks(

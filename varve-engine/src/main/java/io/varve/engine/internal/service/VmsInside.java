@@ -48,10 +48,10 @@ final class VmsInside {
     if (!inside.isEmpty() && !layers.isEmpty()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          ("VM '%s' has disks on virtual storage (%s) and on external storage (%s), whose snapshots"
-                  + " cannot be of one instant")
+          ("VM '%s' has disks on virtual storage (%s) and on external storage (%s), so their"
+                  + " snapshots cannot be atomic")
               .formatted(vm, String.join(", ", layers), String.join(", ", inside)),
-          "Deal with each disk by itself (varve snapshot create and revert), or import the disks on"
+          "Handle each disk separately (varve snapshot create and revert), or import the disks on"
               + " external storage into a pool on virtual storage.");
     }
     return layers.isEmpty();
@@ -72,9 +72,8 @@ final class VmsInside {
       if (spec.quiesce()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
-            "a state with memory holds what the guest has not written yet, and needs no frozen file"
-                + " systems",
-            "Ask for one of the two.");
+            "--memory and --quiesce cannot be combined on external storage",
+            "Omit --quiesce: the saved memory includes the guest's unwritten data.");
       }
     }
     for (Resolver.Found disk : disks) {
@@ -146,7 +145,7 @@ final class VmsInside {
     }
     if (!spec.restart()) {
       saved.requireMemory(vm);
-      own.requireForMemory(vm, "Let the guest start anew from the snapshot: --restart.");
+      own.requireForMemory(vm, "Reboot the guest from the snapshot with --restart.");
     }
     try (Runner runner = parts.runners().connect(vm)) {
       if (spec.restart()) {
@@ -180,7 +179,7 @@ final class VmsInside {
   static RefusedException noResume(String vm) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
-        "VM '" + vm + "' has its memory inside the images, where only a running VM can load it",
-        "Start the VM as always, then let it go back: varve vm revert " + vm + "@SNAPSHOT.");
+        "VM '" + vm + "' stores its memory inside its images, and only a running VM can load it",
+        "Start the VM normally, then revert it: varve vm revert " + vm + "@SNAPSHOT.");
   }
 }

@@ -220,17 +220,17 @@ public final class Runners {
         }
         throw new BusyException(
             ProblemCode.BUSY,
-            file + " is the disk of a VM that Varve does not know (process " + process + ")",
-            "It need not stop once it is known: varve vm add NAME " + address,
+            file + " is open in an unregistered VM (process " + process + ")",
+            "Register it to work on its disks while it runs: varve vm add NAME " + address,
             refusal);
       }
       if (isVm(process)) {
         throw new BusyException(
             ProblemCode.BUSY,
-            file + " is the disk of a VM that Varve does not know (process " + process + ")",
-            "It need not stop once Varve can reach it: varve vm add NAME --libvirt DOMAIN, or --qmp"
-                + " SOCKET. A QEMU without a monitor for Varve is to be started anew, with"
-                + " -qmp unix:SOCKET,server=on,wait=off.",
+            file + " is open in an unregistered VM (process " + process + ")",
+            "Register it to work on its disks while it runs: varve vm add NAME --libvirt DOMAIN, or"
+                + " --qmp SOCKET. If QEMU has no monitor for Varve, restart it with -qmp"
+                + " unix:SOCKET,server=on,wait=off.",
             refusal);
       }
     }
@@ -272,7 +272,7 @@ public final class Runners {
       Pause.REAL.pause(BETWEEN_LOOKS);
     }
     throw new BusyException(
-        ProblemCode.BUSY, "varve serve is opening " + file, "Try again in a moment.", refusal);
+        ProblemCode.BUSY, "varve serve is opening " + file, "Retry in a moment.", refusal);
   }
 
   private static boolean isVm(long process) {

@@ -124,7 +124,7 @@ public final class VmBook {
             new NotFoundException(
                 ProblemCode.VM_NOT_FOUND,
                 "there is no VM '" + name + "'",
-                "List the VMs, or make it known: varve vm add NAME --qmp SOCKET, or --libvirt"
+                "List the VMs, or register it: varve vm add NAME --qmp SOCKET, or --libvirt"
                     + " DOMAIN."));
   }
 
@@ -139,8 +139,8 @@ public final class VmBook {
     } catch (FileAlreadyExistsException _) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
-          "a VM '" + entry.name() + "' is known already",
-          "Choose another name, or forget that one first: varve vm remove " + entry.name() + ".");
+          "a VM '" + entry.name() + "' is already registered",
+          "Choose another name, or remove that one first: varve vm remove " + entry.name() + ".");
     }
   }
 

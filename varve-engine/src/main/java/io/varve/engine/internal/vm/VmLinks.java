@@ -33,7 +33,7 @@ final class VmLinks {
     if (link == null || colon + 1 == address.length()) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "'" + address + "' is no address of a VM",
+          "'" + address + "' is not a VM address",
           "Write one of " + String.join(", ", schemes()));
     }
     return link;
