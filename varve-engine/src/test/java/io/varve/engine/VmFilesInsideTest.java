@@ -67,6 +67,17 @@ class VmFilesInsideTest {
   }
 
   @Test
+  void aRevertReportsAFileThatItCannotRestore() throws IOException {
+    take("one", VmSnapshotSpec.PLAIN);
+    vm.close();
+    vm = new FakeVm("files-" + root.getFileName(), file("a"), file("b"));
+    vm.shutDown();
+
+    assertThat(bed.varve.vms().revert("shop", "one", VmRevertSpec.PLAIN).problem())
+        .contains("uefi-vars was not restored");
+  }
+
+  @Test
   void theyAreKeptBesideTheCatalogUntilTheSnapshotGoes() throws IOException {
     take("one", new VmSnapshotSpec(false, true));
     VmSnapshotView one = snapshots().getFirst();

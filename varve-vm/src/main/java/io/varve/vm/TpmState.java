@@ -5,6 +5,8 @@ import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,8 +19,8 @@ public final class TpmState {
 
   private TpmState() {}
 
-  /// The files in a folder of swtpm; none if this user may not look there, or there is no such
-  /// folder.
+  /// The files in a folder of swtpm; none if there is no such folder. If it cannot be read, a
+  /// placeholder is returned, so that the attempt to save it reports the missing state.
   public static List<VmFile> in(Path folder) {
     List<VmFile> state = new ArrayList<>();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, FILES)) {
@@ -27,8 +29,10 @@ public final class TpmState {
           state.add(new VmFile("tpm-" + file.getFileName(), file));
         }
       }
-    } catch (IOException _) {
+    } catch (NoSuchFileException | NotDirectoryException _) {
       return List.of();
+    } catch (IOException _) {
+      return List.of(new VmFile("tpm", folder.resolve(FILES)));
     }
     state.sort(Comparator.comparing(VmFile::name));
     return state;

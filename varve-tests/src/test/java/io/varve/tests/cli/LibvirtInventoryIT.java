@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
+import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -116,7 +117,7 @@ class LibvirtInventoryIT {
   }
 
   @Test
-  void aDomainSavedAfterAMergeIsRepaired() throws IOException {
+  void upkeepAndTheHookRepairADomainSavedAfterAMerge() throws IOException {
     define("web", bed.diskXml("web", "vda"));
     bed.start("web");
     cli.ok("vm", "snapshot", "web@one");
@@ -125,7 +126,23 @@ class LibvirtInventoryIT {
     bed.virsh("managedsave", "web");
 
     assertThat(cli.run("doctor").out()).contains("backing files that were merged away");
-    cli.ok("doctor", "--fix");
+    Path hook = Checkout.root().resolve("varve-dist/src/main/libvirt/varve");
+    Path xml =
+        Files.writeString(bed.folder.resolve("saved.xml"), bed.virsh("managedsave-dumpxml", "web"));
+    String filtered =
+        ToolRun.of(
+                List.of(
+                    "sh",
+                    "-c",
+                    "\"$0\" web restore begin - <\"$1\"",
+                    hook.toString(),
+                    xml.toString()))
+            .ok()
+            .out();
+    assertThat(filtered).doesNotContain("<backingStore type").contains("<target dev='vda'");
+
+    cli.ok("upkeep");
+    assertThat(bed.virsh("managedsave-dumpxml", "web")).isEqualToIgnoringWhitespace(filtered);
     assertRestores("web");
   }
 

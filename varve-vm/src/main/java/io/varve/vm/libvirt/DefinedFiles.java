@@ -22,7 +22,8 @@ final class DefinedFiles {
     Xml.child(domain, "os")
         .flatMap(boot -> Xml.child(boot, "nvram"))
         .flatMap(DefinedFiles::path)
-        .filter(Files::isRegularFile)
+        // One that this user cannot see is listed, so that a snapshot reports it as not saved.
+        .filter(file -> Files.isRegularFile(file) || !(Files.exists(file) || Files.notExists(file)))
         .ifPresent(file -> files.add(new VmFile("uefi-vars", file)));
     for (Element tpm : devices(domain, "tpm")) {
       tpmFolders(domain, tpm).map(TpmState::in).forEach(files::addAll);

@@ -10,11 +10,13 @@ import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileKey;
 import io.varve.image.words.ShellWord;
 import java.io.DataInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -28,13 +30,15 @@ final class AdoptNeighbours {
   private static final int QCOW2 = 0x514649fb;
 
   private final Set<FileKey> adopted;
+  private final Set<Path> unreadable = new LinkedHashSet<>();
 
   AdoptNeighbours(Set<FileKey> adopted) {
     this.adopted = adopted;
   }
 
+  /// @return files that could not be read, and may be overlays
   /// @throws io.varve.engine.RefusedException if there is one
-  void requireNone(List<Path> files) throws IOException {
+  List<Path> requireNone(List<Path> files) throws IOException {
     Set<Path> folders = new HashSet<>();
     for (Path file : files) {
       Path folder = LayerFiles.folderOf(file);
@@ -42,6 +46,7 @@ final class AdoptNeighbours {
         look(folder, files);
       }
     }
+    return List.copyOf(unreadable);
   }
 
   private void look(Path folder, List<Path> files) throws IOException {
@@ -75,7 +80,7 @@ final class AdoptNeighbours {
   }
 
   /// The end of the chain that goes on from a file, within its folder.
-  private static Path newest(Path file) throws IOException {
+  private Path newest(Path file) throws IOException {
     Set<Path> chain = new HashSet<>();
     Path newest = file;
     for (Path next = file; next != null && chain.add(next); next = above(next)) {
@@ -84,7 +89,7 @@ final class AdoptNeighbours {
     return newest;
   }
 
-  private static @Nullable Path above(Path base) throws IOException {
+  private @Nullable Path above(Path base) throws IOException {
     Path real = base.toRealPath();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(LayerFiles.folderOf(base))) {
       for (Path file : all) {
@@ -98,14 +103,14 @@ final class AdoptNeighbours {
   }
 
   /// Null where it is no overlay, or cannot be told.
-  private static @Nullable BackingReference backingOf(Path file) {
+  private @Nullable BackingReference backingOf(Path file) {
     if (Directories.isHiddenDeleted(file) || !Files.isRegularFile(file) || !isQcow2(file)) {
       return null;
     }
     try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
       return layer.backing().orElse(null);
     } catch (IOException _) {
-      // A stranger that cannot be read stands on nothing that it could read.
+      unreadable.add(file);
       return null;
     }
   }
@@ -124,10 +129,13 @@ final class AdoptNeighbours {
     }
   }
 
-  private static boolean isQcow2(Path file) {
+  private boolean isQcow2(Path file) {
     try (DataInputStream in = new DataInputStream(Files.newInputStream(file))) {
       return in.readInt() == QCOW2;
+    } catch (EOFException _) {
+      return false;
     } catch (IOException _) {
+      unreadable.add(file);
       return false;
     }
   }

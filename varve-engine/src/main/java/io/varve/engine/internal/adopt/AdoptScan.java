@@ -88,7 +88,9 @@ public final class AdoptScan {
     }
     requireTops();
     new AdoptNeighbours(found.keySet())
-        .requireNone(found.values().stream().map(Found::file).toList());
+        .requireNone(found.values().stream().map(Found::file).toList())
+        .forEach(file ->
+            notes.add(file + " cannot be read; if the chain backs it, it will no longer open"));
     return toPlan();
   }
 

@@ -68,6 +68,10 @@ final class UpkeepRun {
         events.failed(problem.subject(), problem.text(), problem.cure());
       }
     }
+    for (String vm : dryRun ? List.<String>of() : units.savedVms()) {
+      events.attempt(
+          "VM " + vm, "its managed save was not checked", () -> varve.vms().repairManagedSave(vm));
+    }
     List<Unit> selected =
         units.all().stream()
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))

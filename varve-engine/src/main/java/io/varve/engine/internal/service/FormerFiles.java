@@ -70,6 +70,20 @@ final class FormerFiles {
     return changed;
   }
 
+  /// A warning for each file of the snapshot that [#changed] has no place for.
+  static List<String> unplaced(List<VmFile> places, KeptState state) throws IOException {
+    return state.files().stream()
+        .filter(kept ->
+            places.stream()
+                .noneMatch(place ->
+                    place.name().equals(kept.name())
+                        && Files.isDirectory(place.file().resolveSibling("."))))
+        .map(kept ->
+            "%s was not restored, because the VM has no such file now. The snapshot's copy is %s."
+                .formatted(kept.name(), kept.file()))
+        .toList();
+  }
+
   /// Where the VM has its files now; where it had them, if nothing tells of a VM that is off.
   List<VmFile> places(String vm, KeptState state) throws IOException {
     try (Runner runner = parts.runners().connectGuest(vm)) {

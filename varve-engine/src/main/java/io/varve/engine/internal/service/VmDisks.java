@@ -6,7 +6,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.Parts;
@@ -112,7 +111,7 @@ final class VmDisks {
   /// known to have. Before the VM is connected to, because that may have to be asked too.
   ///
   /// @param vm that a verb is about to change, null for a look at VMs
-  void settle(@Nullable String vm) {
+  void settle(@Nullable String vm) throws IOException {
     List<PoolRow> pools = parts.context().read(CatalogTx::pools);
     Set<UUID> open = vm == null || !hasIntents(pools) ? Set.of() : layers(vm);
     for (PoolRow pool : pools) {
@@ -132,14 +131,14 @@ final class VmDisks {
   }
 
   /// The layers that a VM has as its disks, by the names of their files.
-  private Set<UUID> layers(String vm) {
+  private Set<UUID> layers(String vm) throws IOException {
     Set<UUID> layers = new HashSet<>();
     try (Runner runner = parts.runners().connect(vm)) {
       for (VmDisk disk : runner.vm().disks()) {
         PoolSite.layerOf(disk.file()).ifPresent(layers::add);
       }
-    } catch (IOException | RuntimeException _) {
-      // Its own verbs are known by its name.
+    } catch (VmException _) {
+      // Its operations are found by its name too, and the caller reports that it is unreachable.
     }
     return layers;
   }
@@ -155,7 +154,7 @@ final class VmDisks {
   /// it its disks back or to thaw its guest.
   ///
   /// @throws BusyException if one cannot be finished now
-  void requireFinished(String vm) {
+  void requireFinished(String vm) throws IOException {
     settle(vm);
     if (!hasIntents(vm)) {
       return;
@@ -337,15 +336,15 @@ final class VmDisks {
     for (VmBook.Seen disk : vm.lastSeen()) {
       try {
         disks.add(had(vm.name(), disk));
-      } catch (VarveException _) {
-        // Deleted or renamed since.
+      } catch (NotFoundException _) {
+        // Deleted or renamed since, so it is no longer a disk of the VM.
       }
     }
     return disks;
   }
 
-  /// @throws NotFoundException if it was deleted or renamed since, also where another disk has its
-  ///   name: without it a verb would be done on a part of the VM, or on a disk of another one
+  /// @throws NotFoundException if it was deleted or renamed, even if another disk has its name now:
+  ///   the operation would cover only a part of the VM, or another VM's disk
   private Resolver.Found had(String vm, VmBook.Seen disk) {
     Resolver.Found found = parts.resolver().disk(DiskAddress.parse(disk.address()));
     if (disk.id() != null && !disk.id().equals(found.disk().id())) {

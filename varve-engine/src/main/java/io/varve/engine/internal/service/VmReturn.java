@@ -51,7 +51,8 @@ final class VmReturn {
   /// Reverts the disks, under the locks of their families.
   ///
   /// @param runs the guest is started anew
-  void revert(
+  /// @return warnings about what was not reverted or saved
+  List<String> revert(
       String vm, List<Resolver.Found> disks, String snapshot, VmRevertSpec spec, boolean runs)
       throws IOException {
     List<LayerRow> targets = new ArrayList<>();
@@ -68,6 +69,7 @@ final class VmReturn {
     KeptState state = snapshots.state(disks, snapshot).orElse(null);
     String abandoned = spec.keepAs() == null ? left.name(disks) : null;
     String keepAs = spec.keepAs() == null ? abandoned : spec.keepAs();
+    List<String> warnings = new ArrayList<>();
     if (runs) {
       try (Runner runner = parts.runners().connect(vm)) {
         FormerFiles.requireSame(runner.vm(), vm, snapshot, state);
@@ -77,11 +79,14 @@ final class VmReturn {
         }
         parts.revertLive().revert(runner, live, targets, keepAs);
         if (keepAs != null) {
-          notes.note(vm, disks, keepAs, runner.vm(), Consistency.CRASH);
+          warnings.addAll(notes.note(vm, disks, keepAs, runner.vm(), Consistency.CRASH));
         }
       }
     } else {
       List<VmFile> places = state == null ? List.of() : former.places(vm, state);
+      if (state != null) {
+        warnings.addAll(FormerFiles.unplaced(places, state));
+      }
       ReturnFiles files =
           new ReturnFiles(
               state == null ? Map.of() : FormerFiles.changed(places, state),
@@ -94,6 +99,7 @@ final class VmReturn {
     for (Resolver.Found disk : disks) {
       parts.reaper().collect(disk.site(), disk.disk().family(), false);
     }
+    return warnings;
   }
 
   /// Refuses a reset by the server where the VM's own files have changed since the snapshot.

@@ -350,8 +350,7 @@ final class VmsImpl implements Vms {
               if (inside) {
                 return this.inside.revert(name, found, snapshot, spec, own);
               }
-              back.revert(name, found, snapshot, spec, own.runs());
-              return List.of();
+              return back.revert(name, found, snapshot, spec, own.runs());
             });
   }
 
@@ -421,6 +420,14 @@ final class VmsImpl implements Vms {
   @Override
   public List<VmLayerCount> layerCounts() {
     return Problems.guard(() -> VmLayerCounts.all(parts));
+  }
+
+  @Override
+  public void repairManagedSave(String name) {
+    Problems.guard(() -> {
+      parts.definitions().dropBackingFiles(name);
+      return true;
+    });
   }
 
   @Override

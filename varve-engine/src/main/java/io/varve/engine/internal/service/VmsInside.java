@@ -18,11 +18,11 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
+import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// The verbs on VMs whose disks all lie on external storage: each keeps its snapshots inside its
 /// image. Called under the locks of all their families.
@@ -130,6 +130,7 @@ final class VmsInside {
       String vm, List<Resolver.Found> disks, String name, VmRevertSpec spec, VmDisks.Own own)
       throws IOException {
     SavedInside saved = SavedInside.of(parts.context(), disks, name);
+    List<String> warnings = new ArrayList<>();
     KeptState state = snapshots.state(disks, name).orElse(null);
     if (spec.keepAs() != null) {
       for (Resolver.Found disk : disks) {
@@ -137,11 +138,17 @@ final class VmsInside {
       }
     }
     if (!own.runs()) {
-      if (spec.keepAs() != null) {
-        takeAtRest(vm, disks, spec.keepAs(), own.atRest());
+      ReturnFiles files = ReturnFiles.NONE;
+      if (state != null) {
+        List<VmFile> places = former.places(vm, state);
+        files = new ReturnFiles(FormerFiles.changed(places, state), null);
+        warnings.addAll(FormerFiles.unplaced(places, state));
       }
-      parts.revertInside().revert(disks, name, former(vm, state));
-      return List.of();
+      if (spec.keepAs() != null) {
+        warnings.addAll(takeAtRest(vm, disks, spec.keepAs(), own.atRest()).troubles());
+      }
+      parts.revertInside().revert(disks, name, files);
+      return warnings;
     }
     if (!spec.restart()) {
       saved.requireMemory(vm);
@@ -153,20 +160,17 @@ final class VmsInside {
       }
       List<LiveDisk> live = live(runner, saved.disks());
       if (spec.keepAs() != null) {
-        take(runner, live, spec.keepAs(), new VmSnapshotSpec(false, !spec.restart()));
+        warnings.addAll(
+            take(runner, live, spec.keepAs(), new VmSnapshotSpec(false, !spec.restart()))
+                .troubles());
       }
       if (spec.restart()) {
         parts.restartInside().revert(runner, live, name);
-        return List.of();
+      } else {
+        warnings.addAll(parts.loadInside().load(runner, live, name).troubles());
       }
-      return parts.loadInside().load(runner, live, name).troubles();
+      return warnings;
     }
-  }
-
-  private ReturnFiles former(String vm, @Nullable KeptState state) throws IOException {
-    return state == null
-        ? ReturnFiles.NONE
-        : new ReturnFiles(FormerFiles.changed(former.places(vm, state), state), null);
   }
 
   /// What goes through the first disk's image while the guest stands.

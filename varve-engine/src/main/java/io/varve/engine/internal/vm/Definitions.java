@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /// Keeps VMs that are not running able to start. Their stored definitions and managed saves name
 /// the active layer of each disk and no backing file, and a disk does not change under saved
@@ -193,17 +194,24 @@ public final class Definitions {
                 .toList());
     for (VmBook.Entry entry : entries) {
       if (mayNameFiles(entry, idle)) {
-        visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family));
+        visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
       }
     }
   }
 
-  private void dropBackingFiles(RunningVm vm, UUID family) throws IOException {
+  /// The same for all disks of one VM.
+  public void dropBackingFiles(String vm) throws IOException {
+    try (Runner runner = runners.connectGuest(vm)) {
+      dropBackingFiles(runner.vm(), _ -> true);
+    }
+  }
+
+  private void dropBackingFiles(RunningVm vm, Predicate<UUID> families) throws IOException {
     Set<NewLayer> layers = new LinkedHashSet<>();
     for (DiskReference reference : vm.references()) {
       Path file = reference.disk().file();
       Resolver.Found disk = reference.backingFiles().isEmpty() ? null : files.disk(file);
-      if (disk != null && disk.disk().family().equals(family)) {
+      if (disk != null && disk.site().virtual() && families.test(disk.disk().family())) {
         layers.add(new NewLayer(reference.disk(), file, disk.disk().activeLayer()));
       }
     }
