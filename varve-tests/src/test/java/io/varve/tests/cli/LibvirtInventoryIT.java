@@ -225,6 +225,33 @@ class LibvirtInventoryIT {
   }
 
   @Test
+  void aRunningDomainWithANetworkDiskGetsNoMemorySnapshot() throws IOException {
+    Path socket = bed.folder.resolve("nbd");
+    String network =
+        "<disk type='network'><source protocol='nbd'><host transport='unix'"
+            + " socket='%s'/></source><target dev='vdb'/></disk>";
+    define("web", bed.diskXml("web", "vda") + network.formatted(socket));
+    // It exits when its only client disconnects.
+    ToolRun.of(
+            List.of(
+                "qemu-nbd",
+                "--fork",
+                "-f",
+                "raw",
+                "-k",
+                socket.toString(),
+                bed.image("data.img").toString()))
+        .ok();
+    LibvirtDaemon.give(socket);
+    bed.start("web");
+
+    assertThat(cli.refused(1, "vm", "snapshot", "web@one", "--memory").err()).contains("vdb");
+    cli.ok("schedule", "set", "vm:web", "--keep", "24h");
+    assertThat(cli.ok("upkeep").out()).contains("vdb");
+    assertThat(show("web").get("snapshots")).hasSize(1);
+  }
+
+  @Test
   void aVolumeThatIsALayerIsADisk() throws IOException {
     Path layer = bed.disk("web");
     bed.virsh("pool-define-as", "layers", "dir", "--target", layer.getParent().toString());

@@ -68,6 +68,10 @@ class LibvirtMatrixIT {
         new Row("devices with host resources", LibvirtMatrixIT::hostResources)
             .cloneNames("graphics vnc", "channel app", "channel pipe", "qemu:commandline")
             .cloneLacks("/vnc.sock", "/console.log", "/app.sock", "/extra.sock", "52:54:00:47:11"),
+        new Row("a libvirt volume outside the pool", LibvirtMatrixIT::volumeOutside)
+            .snapshotNames("vdb", "volume.img")
+            .cloneNames("vdb")
+            .cloneLacks("volume.img"),
         new Row("disks outside the pool", LibvirtMatrixIT::disksOutside)
             .snapshotNames("vdb")
             .cloneNames("vdb")
@@ -119,6 +123,18 @@ class LibvirtMatrixIT {
     </qemu:commandline>
     """
         .formatted(bed.folder, bed.diskXml("web", "vda"), bed.image("pipe"));
+  }
+
+  private static String volumeOutside(LibvirtBed bed) throws IOException {
+    bed.image("volume.img");
+    bed.virsh("pool-create-as", "volumes", "dir", "--target", bed.folder.toString());
+    return """
+    <devices>
+      %s
+      <disk type='volume'><source pool='volumes' volume='volume.img'/><target dev='vdb'/></disk>
+    </devices>
+    """
+        .formatted(bed.diskXml("web", "vda"));
   }
 
   private static String disksOutside(LibvirtBed bed) throws IOException {
@@ -290,7 +306,9 @@ class LibvirtMatrixIT {
         bed.start("test");
         bed.virsh("destroy", "test");
         bed.cli.ok("vm", "delete", "test", "--undefine", "--yes");
-        assertThat(bed.cli.ok("disk", "list").out()).contains("p/web-logs").doesNotContain("p/test");
+        assertThat(bed.cli.ok("disk", "list").out())
+            .contains("p/web-logs")
+            .doesNotContain("p/test");
 
         bed.virsh("destroy", "web");
         bed.cli.ok("detach", "web", "--force");
