@@ -31,7 +31,7 @@ class VmVerbsTest {
     vm.end();
     assertThat(varve.ok("vm", "list").out()).contains("off").doesNotContain("null");
     assertThat(varve.refused(2, "vm", "delete", "shop").err())
-        .contains("Deletes VM shop with 1 disk (main/shop) and 1 snapshot. For good;");
+        .contains("Deletes VM shop with 1 disk (main/shop) and 1 snapshot. This cannot be undone;");
     assertThat(varve.ok("vm", "delete", "shop", "--yes").out()).contains("vm shop: deleted");
     assertThat(varve.ok("disk", "list", "-H").out()).doesNotContain("main/shop");
   }
