@@ -582,7 +582,7 @@ final class SqlTx implements CatalogTx {
 
   private void compareAndSet(String what, String sql, @Nullable Object... arguments) {
     if (execute(sql, arguments) != 1) {
-      throw new CatalogConflictException(what + " was changed in between");
+      throw new CatalogConflictException(what + " was modified concurrently");
     }
   }
 

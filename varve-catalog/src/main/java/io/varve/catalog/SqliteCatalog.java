@@ -113,7 +113,7 @@ public final class SqliteCatalog implements Catalog {
       return new CatalogConflictException(
           "catalog "
               + file
-              + ": it is there already, or what it belongs to is gone ("
+              + ": it already exists, or its owner was deleted ("
               + sqlite.getMessage()
               + ")");
     }

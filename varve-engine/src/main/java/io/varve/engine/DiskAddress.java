@@ -16,7 +16,7 @@ public record DiskAddress(@Nullable String pool, String disk, @Nullable String s
     }
     Names.check("disk", disk);
     if (snapshot != null && (snapshot.isEmpty() || snapshot.length() > 255)) {
-      throw invalid(disk + "@" + snapshot, "the snapshot's name is empty or too long");
+      throw invalid(disk + "@" + snapshot, "the snapshot name is empty or too long");
     }
   }
 
@@ -50,7 +50,7 @@ public record DiskAddress(@Nullable String pool, String disk, @Nullable String s
     if (address.snapshot == null) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_ADDRESS,
-          "'" + Names.shown(text) + "' names a disk and no snapshot of it",
+          "'" + Names.shown(text) + "' names a disk, not a snapshot",
           "Write " + address + "@NAME.");
     }
     return address;
@@ -74,7 +74,7 @@ public record DiskAddress(@Nullable String pool, String disk, @Nullable String s
     return new InvalidRequestException(
         ProblemCode.INVALID_ADDRESS,
         "'" + Names.shown(text) + "' is not an address: " + why,
-        "Write disk, pool/disk, disk@snapshot or pool/disk@snapshot.");
+        "Use disk, pool/disk, disk@snapshot or pool/disk@snapshot.");
   }
 
   @Override

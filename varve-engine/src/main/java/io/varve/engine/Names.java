@@ -56,8 +56,7 @@ public final class Names {
       throw new InvalidRequestException(
           ProblemCode.INVALID_NAME,
           what + " name '" + shown(name) + "' is not allowed",
-          "Use 1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or a digit, and no"
-              + " '..'; letters that are not Latin take more room, 40 of them fit.");
+          "Use 1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or a digit, and no '..'. Non-Latin letters take more bytes; 40 of them fit.");
     }
     return name;
   }
@@ -70,7 +69,7 @@ public final class Names {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
           "the " + what + " '" + shown(text) + "' is not allowed",
-          "Write one line of up to " + LONGEST_TEXT + " characters.");
+          "Use one line of up to " + LONGEST_TEXT + " characters.");
     }
   }
 

@@ -28,8 +28,8 @@ public final class VarveHome {
     } catch (IOException e) {
       throw new StoreException(
           ProblemCode.READ_ONLY,
-          "the folder of the catalog " + home + " cannot be made: " + why(e),
-          "Name another one with --home or VARVE_HOME.",
+          "the home directory " + home + " cannot be created: " + why(e),
+          "Choose another one with --home or VARVE_HOME.",
           e);
     }
     return home;
@@ -38,7 +38,7 @@ public final class VarveHome {
   /// Of these two the message is the path alone.
   private static @Nullable String why(IOException e) {
     return switch (e) {
-      case NoSuchFileException _ -> "its parent folder takes none";
+      case NoSuchFileException _ -> "its parent directory does not allow it";
       case AccessDeniedException _ -> "permission denied";
       default -> e.getMessage();
     };

@@ -199,7 +199,7 @@ class BooksFaultTest {
     assertThatExceptionOfType(DamagedException.class)
         .isThrownBy(() -> bed.varve.disks().path(at("d")))
         .withMessageContaining("varve pool rescan p");
-    assertThat(bed.varve.disks().show(at("d")).problem()).contains("newer file");
+    assertThat(bed.varve.disks().show(at("d")).problem()).contains("newer active layer");
     bed.varve.pools().rescan(POOL);
     assertThat(bed.varve.disks().path(at("d"))).isEqualTo(now);
     assertThat(bed.varve.snapshots().list(at("d"))).extracting(SnapshotView::name).contains("s");

@@ -294,7 +294,7 @@ final class ComputeSnapshotTest {
     assertThat(bed.varve.disks().list("x")).isEmpty();
     assertThat(bed.varve.pools().rescan("x").findings())
         .singleElement()
-        .satisfies(finding -> assertThat(finding.problem()).contains("no identity of Varve's"));
+        .satisfies(finding -> assertThat(finding.problem()).contains("no Varve identity"));
     bed.varve.disks().register("x", "again", image);
     assertThat(bed.read("again", 0)).isEqualTo(5);
     assertThat(bed.varve.snapshots().list(at("again")))
@@ -314,7 +314,7 @@ final class ComputeSnapshotTest {
       assertThatThrownBy(() -> bed.varve.disks().register("x", "cut", cut))
           .as("%d bytes", length)
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("cut short");
+          .hasMessageContaining("interrupted");
       assertThatThrownBy(() ->
               bed.varve.disks().importImage("x", "cut", cut, io.varve.image.LayerFormat.QCOW2))
           .isInstanceOf(RefusedException.class);

@@ -218,7 +218,7 @@ final class DiskTest {
     Path overlay = bed.varve.disks().show(at("d")).file();
     assertThatThrownBy(() -> bed.varve.disks().importImage(POOL, "x", overlay, LayerFormat.QCOW2))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("a part of Varve's disk 'd'")
+        .hasMessageContaining("a layer of the Varve disk 'd'")
         .hasMessageContaining("varve clone full POOL/d");
   }
 

@@ -250,7 +250,7 @@ final class DoctorTest {
         .filteredOn(ailment -> ailment.kind() == Kind.STRAY_FILE)
         .singleElement()
         .satisfies(ailment ->
-            assertThat(ailment.toString()).contains("newest data of a VM", "qemu-img convert"));
+            assertThat(ailment.toString()).contains("a VM's newest data", "qemu-img convert"));
   }
 
   @Test

@@ -152,7 +152,7 @@ final class FlattenTest {
       assertThat(bed.layerFiles()).hasSize(3);
       assertThatThrownBy(() -> bed.varve.clones().flatten(at("c")))
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("stands alone");
+          .hasMessageContaining("already independent");
     }
   }
 

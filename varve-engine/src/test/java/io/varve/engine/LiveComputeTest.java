@@ -162,7 +162,7 @@ class LiveComputeTest {
         vm.close();
       }
       if (vmLives) {
-        assertThat(bed.varve.disks().show(at("d")).problem()).contains("not finished");
+        assertThat(bed.varve.disks().show(at("d")).problem()).contains("not been completed");
       }
       mend();
       assertThat(names().contains(name)).isEqualTo(ordered);

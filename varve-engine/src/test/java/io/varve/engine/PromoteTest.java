@@ -100,7 +100,7 @@ final class PromoteTest {
     Files.delete(bed.books());
     try (TestBed other = new TestBed(root, new MemoryCatalog(), StepHook.NONE)) {
       assertThat(other.varve.pools().rescan(bed.folder).findings().toString())
-          .contains("the promotion of clone 'c' was cut short");
+          .contains("the promotion of clone 'c' was interrupted");
       requireSwapped(other);
       assertThat(other.varve.pools().rescan(POOL).findings()).isEmpty();
       DoctorSpec deep = new DoctorSpec(false, true);
@@ -185,7 +185,7 @@ final class PromoteTest {
     snapshot("c", "s1");
     assertThatThrownBy(() -> bed.varve.clones().promote(at("c")))
         .isInstanceOf(AlreadyExistsException.class)
-        .hasMessageContaining("have snapshots called s1, s2")
+        .hasMessageContaining("have snapshots named s1, s2")
         .hasMessageContaining("varve snapshot rename p/c@s1 NEW-NAME");
     bed.varve.snapshots().rename(at("c@s1"), "t1");
     bed.varve.snapshots().rename(at("c@s2"), "t2");
@@ -197,12 +197,12 @@ final class PromoteTest {
   void whereNobodyHasTheLayersThereIsNothingToSwap() {
     assertThatThrownBy(() -> bed.varve.clones().promote(at("d")))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("reads no layer of another disk");
+        .hasMessageContaining("shares no layer with another disk");
     bed.varve.clones().fast(at("d@s2"), "e");
     bed.varve.disks().delete(at("d"), true);
     assertThatThrownBy(() -> bed.varve.clones().promote(at("c")))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("is gone already");
+        .hasMessageContaining("has been deleted");
   }
 
   @Test

@@ -226,10 +226,10 @@ final class RescanTest {
     cutTo(bed.varve.snapshots().show(at("d@s1")).file(), 2 * BLOCK);
     assertThatThrownBy(() -> bed.read("d", 0))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("cut short");
-    assertThat(bed.varve.disks().show(at("d")).problem()).contains("cut short");
+        .hasMessageContaining("interrupted");
+    assertThat(bed.varve.disks().show(at("d")).problem()).contains("interrupted");
     assertThat(bed.varve.disks().list(POOL))
-        .anySatisfy(disk -> assertThat(disk.problem()).contains("cut short"));
+        .anySatisfy(disk -> assertThat(disk.problem()).contains("interrupted"));
   }
 
   @Test
@@ -238,7 +238,7 @@ final class RescanTest {
     cutTo(file, 5 * BLOCK);
     assertThatThrownBy(() -> bed.read("d@s2", 0))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("cut short");
+        .hasMessageContaining("interrupted");
     bed.varve.snapshots().revert(at("d@s2"), null);
     bed.varve.snapshots().delete(at("d@s2"));
     assertThat(bed.runJobs()).allMatch(job -> job.state() == JobState.FAILED).hasSize(1);

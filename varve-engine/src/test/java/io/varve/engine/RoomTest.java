@@ -324,7 +324,7 @@ final class RoomTest {
     ByteArrayInputStream in = new ByteArrayInputStream(stream.toByteArray());
     assertThatThrownBy(() -> careful.diffs().apply(at("p/copy"), in, ApplySpec.USUAL))
         .isInstanceOf(StoreException.class)
-        .hasMessageContaining("are kept for VMs");
+        .hasMessageContaining("are reserved");
     assertThat(free()).isEqualTo(before);
   }
 
@@ -335,7 +335,7 @@ final class RoomTest {
     Varve careful = Varve.open(bed.config.withReserve(new StoreReserve(100, 3L * MIB)));
     assertThatThrownBy(() -> careful.clones().full(at("little"), "copy", null))
         .isInstanceOf(StoreException.class)
-        .hasMessageContaining("are kept for VMs")
+        .hasMessageContaining("are reserved")
         .hasMessageContaining("VARVE_RESERVE=0");
     carefree().clones().full(at("little"), "copy", null);
   }
@@ -349,7 +349,7 @@ final class RoomTest {
     assertThat(usual.pools().reserve("p").mostBytes()).isEqualTo(3L * MIB);
     assertThatThrownBy(() -> usual.clones().full(at("little"), "copy", null))
         .isInstanceOf(StoreException.class)
-        .hasMessageContaining("are kept for VMs")
+        .hasMessageContaining("are reserved")
         .hasMessageContaining("varve pool collect p --now");
     carefree().clones().full(at("little"), "one", null);
   }

@@ -325,7 +325,7 @@ final class StorageSnapshotTest {
     }
     bed.varve.jobs().cancel(delete("d@s1").jobs().getFirst().toString());
     revert("d@s2");
-    assertThat(delete("d@s2").how()).as("two nodes read it").isEqualTo(How.RETIRED);
+    assertThat(delete("d@s2").how()).as("two layers depend on it").isEqualTo(How.RETIRED);
     DeletePreview preview = bed.varve.snapshots().preview(List.of(at("d@s3")));
     delete("d@s3");
     assertThat(bed.runJobs()).extracting(JobView::doneBytes).containsExactly(preview.movedBytes());

@@ -231,7 +231,7 @@ final class UndeleteTest {
     bed.varve.clones().promote(at("c"));
     assertThat(snapshots().deleted(at("c"))).hasSize(1);
     assertThat(bed.varve.disks().delete(at("d"), true).notes().toString())
-        .contains("1 deleted snapshot of it cannot come back");
+        .contains("1 deleted snapshot of it can no longer be recovered");
     assertThat(snapshots().undelete(at("c@s1"), null).disk()).isEqualTo("p/c");
     assertThat(bed.read("c@s1", 0)).isEqualTo(1);
   }

@@ -75,8 +75,8 @@ class VmRestartTest {
     bed.runJobs();
 
     assertThat(status()).isEqualTo(VmStatus.OFF);
-    assertThat(bed.varve.vms().show("shop").problem()).contains("not finished");
-    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not finished");
+    assertThat(bed.varve.vms().show("shop").problem()).contains("not been completed");
+    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not been completed");
     assertThat(vm.definedFile("vda")).isEqualTo(bed.varve.disks().show(at("a")).file());
     assertThat(vm.told()).noneMatch(each -> each.startsWith("restart"));
 
@@ -102,7 +102,7 @@ class VmRestartTest {
     bed.runJobs();
 
     assertThat(status()).isEqualTo(VmStatus.PAUSED);
-    assertThat(bed.varve.vms().show("shop").problem()).contains("not finished");
+    assertThat(bed.varve.vms().show("shop").problem()).contains("not been completed");
     assertThat(vm.file("vda")).isEqualTo(bed.varve.disks().show(at("a")).file());
 
     take("a");

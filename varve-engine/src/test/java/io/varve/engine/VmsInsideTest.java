@@ -195,7 +195,7 @@ class VmsInsideTest {
       assertThat(
               bed.diesBefore("commit", varve -> varve.vms().snapshot("shop", "s" + quiesce, spec)))
           .isTrue();
-      assertThat(bed.varve.vms().show("shop").problem()).contains("not finished");
+      assertThat(bed.varve.vms().show("shop").problem()).contains("not been completed");
       assertThat(vm.told()).isEmpty();
       nextVerbs(0);
       assertThat(vm.told().contains("let go of 0, thaw")).isEqualTo(quiesce);

@@ -359,11 +359,11 @@ class VmsTest {
 
     assertThat(bed.varve.disks().list(null))
         .hasSize(2)
-        .allMatch(each -> String.valueOf(each.problem()).contains("not finished"));
-    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not finished");
+        .allMatch(each -> String.valueOf(each.problem()).contains("not been completed"));
+    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not been completed");
     VmView shop = bed.varve.vms().show("shop");
-    assertThat(shop.problem()).contains("not finished");
-    assertThat(shop.cure()).contains("next verb");
+    assertThat(shop.problem()).contains("not been completed");
+    assertThat(shop.cure()).contains("next operation");
     assertThat(vm.told()).isEqualTo(told);
 
     take("two");
@@ -391,7 +391,7 @@ class VmsTest {
         }
       }
     }
-    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not finished");
+    assertThat(bed.varve.disks().show(at("a")).problem()).contains("not been completed");
     assertThat(bed.varve.vms().show("shop").status()).isEqualTo(VmStatus.OFF);
 
     take("two");
@@ -466,7 +466,7 @@ class VmsTest {
 
     assertThat(report.findings())
         .hasSize(2)
-        .allMatch(each -> each.problem().contains("left as the catalog has it"))
+        .allMatch(each -> each.problem().contains("not rescanned"))
         .allMatch(each -> each.cure().contains("monitor"));
     assertThat(bed.varve.disks().show(at("other")).problem()).isNull();
     vm.hang(false);

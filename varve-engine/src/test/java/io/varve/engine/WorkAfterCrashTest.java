@@ -90,7 +90,7 @@ final class WorkAfterCrashTest {
       diesBefore(step, varve -> snapshot(varve));
       List<Path> files = bed.layerFiles();
       byte[] books = Files.readAllBytes(bed.books());
-      String problem = "a verb was cut short and is not finished yet: snapshot-create";
+      String problem = "an interrupted operation has not been completed yet: snapshot-create";
       assertThat(bed.varve.disks().show(at("d")).problem()).isEqualTo(problem);
       assertThat(bed.varve.disks().list(null)).extracting(DiskView::problem).containsOnly(problem);
       assertThat(bed.varve.snapshots().tree(at("d"), false).disk().problem()).isEqualTo(problem);

@@ -151,7 +151,7 @@ class ServedJobsIT {
     bed.verbs.jobs().pause(job);
     try (NbdShell _ = new NbdShell(bed.uri("p/c"))) {
       bed.verbs.jobs().resume(job);
-      assertThat(reasonOfRun(job)).contains("varve serve writes", "client has left");
+      assertThat(reasonOfRun(job)).contains("varve serve is writing", "client has left");
       assertThatExceptionOfType(BusyException.class)
           .isThrownBy(
               () -> bed.verbs.data().write(at("c"), 0, new ByteArrayInputStream(new byte[1]), 1))

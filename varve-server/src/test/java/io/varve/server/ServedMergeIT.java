@@ -147,7 +147,7 @@ class ServedMergeIT {
         assertThat(preview.notes())
             .singleElement()
             .asString()
-            .contains("goes on in a new layer", "has not flushed");
+            .contains("continues in a new layer", "has not flushed");
         String job = delete("a");
         awaitNoJob();
         assertThat(bed.verbs.jobs().show(job).freedBytes()).isEqualTo(preview.freedBytes());

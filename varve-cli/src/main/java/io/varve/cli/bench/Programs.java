@@ -20,7 +20,7 @@ final class Programs {
     try {
       int code = new ProcessBuilder(words).inheritIO().start().waitFor();
       if (code != 0) {
-        throw new IOException(words.getFirst() + " ended with " + code);
+        throw new IOException(words.getFirst() + " exited with " + code);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

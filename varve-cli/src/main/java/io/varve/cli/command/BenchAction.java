@@ -21,18 +21,16 @@ import picocli.CommandLine.Option;
     name = "bench",
     hidden = true,
     description = {
-      "Measures what a storage snapshot takes on a disk of 1 GiB and on one of 1 TiB, in turn.",
-      "Both have 1024 clusters of data spread over their whole length. With --clones: what so many",
-      "fast clones of one snapshot take. Prints Markdown.",
+      "Measures how long a storage snapshot takes on disks of 1 GiB and 1 TiB. Each disk has", "1024 clusters of data, spread evenly. With --clones, measures fast clones of one", "snapshot instead. Prints a Markdown table.",
     })
 final class BenchAction extends Action {
-  @Option(names = "--rounds", paramLabel = "N", defaultValue = "31", description = "snapshots each")
+  @Option(names = "--rounds", paramLabel = "N", defaultValue = "31", description = "number of snapshots of each disk")
   int rounds;
 
-  @Option(names = "--clones", paramLabel = "N", description = "measures fast clones, N in one go")
+  @Option(names = "--clones", paramLabel = "N", description = "measure the creation of N fast clones")
   int clones;
 
-  @Option(names = "--dir", paramLabel = "DIR", description = "works in a new folder in DIR")
+  @Option(names = "--dir", paramLabel = "DIR", description = "work in a new directory in DIR")
   @Nullable Path dir;
 
   @Override

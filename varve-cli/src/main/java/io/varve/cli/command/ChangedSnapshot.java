@@ -32,7 +32,7 @@ final class ChangedSnapshot {
   }
 
   static String words(Session session, Instant last) {
-    return "written to by another program since it was taken, last on " + session.time(last);
+    return "modified by another program after it was taken, last on " + session.time(last);
   }
 
   /// The line for a snapshot whose file this is; none if it is what it was.
@@ -41,6 +41,6 @@ final class ChangedSnapshot {
   }
 
   static String line(Session session, Instant last, String pool) {
-    return words(session, last) + "; what to do tells: varve doctor " + pool;
+    return words(session, last) + "; for the fix, run: varve doctor " + pool;
   }
 }

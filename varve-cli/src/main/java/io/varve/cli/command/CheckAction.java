@@ -36,13 +36,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "check",
     description = {
-      "Checks every layer file of a disk's tree. Each file's tables are followed and its refcounts",
-      "compared with what they should be, as 'qemu-img check' does; nothing is written. Clones of",
-      "the disk are disks of their own, and are left to their own check. Beside a running VM all",
-      "is checked that it has written so far; it writes into a new file from then on.",
-      "A snapshot that another program has written to since it was taken counts as corrupt.",
-      "Exit codes are qemu-img's: 0 clean, 2 corrupt, 3 leaks only (space is lost, data is not),",
-      "1 if a file could not be checked.",
+      "Checks the index and refcounts of every layer of a disk, as 'qemu-img check' does. The", "check does not repair anything. Clones are separate disks and need their own check.", "", "If a VM is running, everything it has written so far is checked, and it continues in a", "new layer. A snapshot that another program has modified counts as corrupt.", "", "The exit codes are those of qemu-img: 0 clean, 1 a file could not be checked, 2", "corrupt, 3 leaked clusters only (wasted space, no data loss).",
     },
     footerHeading = "%nExample:%n",
     footer = "  varve check shop")
@@ -73,7 +67,7 @@ final class CheckAction extends Action {
           requireThere(node.file(), tree.disk().pool());
           reports.put(node.file(), check(session, node.file()));
           if (node.kind() != SnapshotKind.COMPUTE && isStranger(node)) {
-            strangers.add("another image lies in the place of a layer: " + node.file());
+            strangers.add("a layer was replaced by another image: " + node.file());
           } else if (node.written() != null) {
             String line = ChangedSnapshot.line(session, node.written(), tree.disk().pool());
             strangers.add(name(node) + ": " + line);
@@ -106,7 +100,7 @@ final class CheckAction extends Action {
       throw new DamagedException(
           ProblemCode.LAYER_MISSING,
           "the layer file " + layer + " is missing, and the disk cannot be read without it",
-          "Put it back. If it is lost, see the way on: varve doctor %s.".formatted(pool));
+          "Restore the file. If it is lost, run: varve doctor %s.".formatted(pool));
     }
   }
 
@@ -192,7 +186,7 @@ final class CheckAction extends Action {
     if (!session.script()
         && reports.values().stream().allMatch(CheckReport::sound)
         && reports.values().stream().anyMatch(report -> report.leaks() > 0)) {
-      lines.add("Leaks cost space, not data. Free them while no VM or client uses these files:");
+      lines.add("Leaked clusters waste space but do not affect data. Free them while no VM or client uses these files:");
       lines.add("  varve doctor %s --deep --fix".formatted(tree.disk().pool()));
     }
     return lines;

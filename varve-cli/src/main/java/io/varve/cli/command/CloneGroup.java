@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
 /// `varve clone`: new disks from what a disk is, or was.
 @Command(
     name = "clone",
-    description = "New disks from a disk, or from what it was at a snapshot.",
+    description = "Creates new disks from a disk or a snapshot.",
     subcommands = {
       CloneGroup.Fast.class,
       CloneGroup.Full.class,
@@ -33,11 +33,7 @@ final class CloneGroup {
       name = "fast",
       aliases = "linked",
       description = {
-        "Makes a disk that reads from a snapshot and keeps only what it changes: a fast, or"
-            + " linked,",
-        "clone. Takes a moment and no data, whatever the size. A disk is snapshotted for it",
-        "first, also while its VM runs: the clone then starts as after a power cut. External",
-        "storage has no fast clones: there is one image per disk.",
+        "Creates a fast (linked) clone, which is backed by a snapshot and stores only its own", "changes. It copies no data, whatever the size of the disk.", "", "If the source is a disk, a snapshot is taken first. If its VM is running, the clone is", "crash-consistent. External storage does not support fast clones.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -55,7 +51,7 @@ final class CloneGroup {
         names = {"-n", "--count"},
         paramLabel = "N",
         defaultValue = "1",
-        description = "makes N clones, NAME-001 to NAME-N: all of them or none")
+        description = "create N clones atomically, NAME-001 to NAME-N")
     int count;
 
     @Override
@@ -63,7 +59,7 @@ final class CloneGroup {
       long start = System.nanoTime();
       DiskAddress from = DiskAddress.parse(source);
       DiskAddress target = DiskAddress.parseDisk(name);
-      requireSamePool(session, from, target, "a fast clone is made", "make a full clone");
+      requireSamePool(session, from, target, "a fast clone is created", "create a full clone");
       List<CloneOutcome> made =
           session.varve().clones().fast(from, CloneNames.of(target.disk(), count));
       Duration time = Elapsed.since(start);
@@ -99,7 +95,7 @@ final class CloneGroup {
                   made.getLast().disk().address(),
                   first.snapshot()));
       lines.add(
-          "  %s in all, %s each; %s on the host in all, %s each"
+          "  %s in total, %s each; %s on the host in total, %s each"
               .formatted(
                   Elapsed.human(time),
                   Elapsed.human(time.dividedBy(made.size())),
@@ -113,12 +109,7 @@ final class CloneGroup {
   @Command(
       name = "full",
       description = {
-        "Makes a disk with a copy of all data, which depends on nothing: a full clone. Holes and",
-        "zeros are skipped; where the store can share blocks (reflink), nothing is copied. The VM",
-        "of the disk may run: what is copied is the disk as it is at the start.",
-        "POOL/NAME may be in another pool. With --instant, in the pool of the source, it can be",
-        "used at once: it begins as a fast clone, and a job copies behind it and cuts it loose",
-        "('varve job run'; see 'varve clone flatten'). A snapshot that was taken for it goes then.",
+        "Creates a full clone, an independent disk with a copy of all data. Holes and zeros are", "skipped, and blocks are shared if the file system supports reflinks. If the VM is", "running, the clone has the content of the disk at the start of the command. POOL/NAME", "may be in another pool.", "", "With --instant, the clone is usable at once. It starts as a fast clone in the pool of", "the source, and a job flattens it ('varve job run'). Any temporary snapshot is", "deleted afterwards.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -133,7 +124,7 @@ final class CloneGroup {
     @Parameters(index = "1", paramLabel = "[POOL/]NAME")
     String name = "";
 
-    @Option(names = "--instant", description = "returns at once; a job copies the data")
+    @Option(names = "--instant", description = "return at once; a job copies the data")
     boolean instant;
 
     @Override
@@ -166,12 +157,12 @@ final class CloneGroup {
     private void begin(Session session, DiskAddress target) {
       DiskAddress from = DiskAddress.parse(source);
       requireSamePool(
-          session, from, target, "--instant makes the clone", "leave --instant out to copy");
+          session, from, target, "--instant creates the clone", "omit --instant to copy");
       InstantClone clone = session.varve().clones().instant(from, target.disk());
       JobView job = session.varve().jobs().show(clone.job().toString());
       List<String> lines = new ArrayList<>();
       lines.add(
-          "disk %s: full clone of %s, to be filled by a job"
+          "disk %s: full clone of %s; a job will copy its data"
               .formatted(clone.made().disk().address(), source));
       if (clone.made().snapshotTaken()) {
         lines.addAll(NewFile.lines(session, from));

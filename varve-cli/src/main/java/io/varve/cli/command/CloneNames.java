@@ -12,7 +12,7 @@ final class CloneNames {
   /// One is called as the user says; of several each gets a number.
   static List<String> of(String stem, int count) {
     if (count < 1 || count > 10_000) {
-      throw new UsageException("--count is 1 to 10000, not " + count, "choose another count");
+      throw new UsageException("--count must be 1 to 10000, not " + count, "choose another count");
     }
     if (count == 1) {
       return List.of(stem);

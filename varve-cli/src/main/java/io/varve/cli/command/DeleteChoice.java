@@ -13,19 +13,19 @@ import picocli.CommandLine.Option;
 final class DeleteChoice {
   @Option(
       names = {"-n", "--dry-run"},
-      description = "changes nothing; tells what would be freed and moved")
+      description = "show what would be freed and moved, and change nothing")
   boolean dryRun;
 
   @Option(
       names = {"--background", "--no-wait"},
-      description = "leaves what can be merged by it to 'varve job run'")
+      description = "queue merges for 'varve job run' and return")
   boolean background;
 
   @Option(
       names = "--grace",
       paramLabel = "TIME",
       converter = SpanConverter.class,
-      description = "how long it can come back: 90m, 24h, 7d or none (default: as the pool is set)")
+      description = "allow undelete for this long: 90m, 24h, 7d or none (default: the pool's setting)")
   @Nullable Duration grace;
 
   /// @param shown for people

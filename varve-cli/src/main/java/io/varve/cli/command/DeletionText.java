@@ -16,7 +16,7 @@ final class DeletionText {
     List<String> lines = new ArrayList<>();
     lines.add(what + ": " + how(session, what, outcome));
     if (outcome.collected() > 0) {
-      lines.add("  %s went with it".formatted(Count.of(outcome.collected(), "retired layer")));
+      lines.add("  %s deleted with it".formatted(Count.of(outcome.collected(), "retired layer")));
     }
     outcome.notes().forEach(note -> lines.add("  " + note));
     return lines;
@@ -40,12 +40,12 @@ final class DeletionText {
                   freed,
                   outcome.movedBytes() == 0 ? "nothing" : session.size(outcome.movedBytes()));
       case MERGED ->
-          "deleted; merged into what stood on it: %s moved, %s"
+          "deleted and merged: %s moved, %s"
               .formatted(session.size(outcome.movedBytes()), freed);
-      case QUEUED -> "deleted by name; a job moves its data into what stands on it";
-      case RETIRED -> "deleted by name; its layer stays while others read it";
+      case QUEUED -> "deleted; a job will merge its data";
+      case RETIRED -> "deleted; its layer is kept while other layers depend on it";
       case WAITING ->
-          "deleted; can come back until %s (varve %s), and keeps its space until then"
+          "deleted; recoverable until %s (varve %s), and uses its space until then"
               .formatted(
                   outcome.until() == null ? "?" : session.time(outcome.until()),
                   what.contains("@") ? "snapshot undelete" : "disk undelete " + what);
@@ -57,9 +57,9 @@ final class DeletionText {
   private static String inFile(Session session, DeleteOutcome outcome) {
     String clusters = session.size(outcome.freedInFileBytes());
     return outcome.storeCanPunch()
-        ? "deleted; %s freed inside the file, %s of it given back to the store"
+        ? "deleted; %s freed inside the image, %s of it returned to the file system"
             .formatted(clusters, session.size(outcome.punchedBytes()))
-        : "deleted; %s freed inside the file; this store cannot punch holes, so they wait there for reuse"
+        : "deleted; %s freed inside the image for reuse; the storage cannot punch holes"
             .formatted(clusters);
   }
 }

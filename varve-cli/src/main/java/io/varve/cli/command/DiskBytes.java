@@ -40,8 +40,7 @@ final class DiskBytes {
   @Command(
       name = "read",
       description = {
-        "Copies bytes of a disk to standard output. DISK@SNAP gives what it was at the snapshot.",
-        "Offsets may be written 1M or 0x100000.",
+        "Copies bytes of a disk or a snapshot (DISK@SNAP) to standard output. Offsets may be", "written as 1M or 0x100000.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -58,15 +57,15 @@ final class DiskBytes {
     @Parameters(index = "2", paramLabel = "LENGTH", converter = SizeConverter.class)
     long length;
 
-    @Option(names = "--io", description = "counts what this cost on the host (standard error)")
+    @Option(names = "--io", description = "print host I/O statistics on standard error")
     boolean io;
 
     @Override
     void run(Session session) throws Exception {
       if (session.terminal().tty().out()) {
         throw new UsageException(
-            "the bytes of a disk would go to your terminal",
-            "send them on: ... | xxd, or ... > FILE");
+            "refusing to write binary data to a terminal",
+            "redirect the output: ... | xxd, or ... > FILE");
       }
       DiskAddress address = DiskAddress.parse(source);
       DiskIo spent =
@@ -86,8 +85,7 @@ final class DiskBytes {
   @Command(
       name = "write",
       description = {
-        "Writes bytes into a disk from OFFSET on and flushes them: from standard input, from a",
-        "file, or a repeated byte. A snapshot is never written: name the disk.",
+        "Writes data to a disk at OFFSET and flushes it. The data comes from standard input, a", "file, or a repeated byte. Snapshots are read-only.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -101,24 +99,24 @@ final class DiskBytes {
     @Parameters(index = "1", paramLabel = "OFFSET", converter = SizeConverter.class)
     long offset;
 
-    @Option(names = "--from", paramLabel = "FILE", description = "writes what FILE holds")
+    @Option(names = "--from", paramLabel = "FILE", description = "write the content of FILE")
     @Nullable Path from;
 
     @Option(
         names = "--pattern",
         paramLabel = "BYTE",
         converter = SizeConverter.class,
-        description = "writes this byte (0 to 255, or 0x00 to 0xff) --length times")
+        description = "write this byte (0 to 255, or 0x00 to 0xff) --length times")
     @Nullable Long pattern;
 
     @Option(
         names = "--length",
         paramLabel = "SIZE",
         converter = SizeConverter.class,
-        description = "writes at most so many bytes; with --pattern exactly so many")
+        description = "write at most this many bytes; with --pattern, exactly this many")
     @Nullable Long length;
 
-    @Option(names = "--io", description = "counts what this cost on the host")
+    @Option(names = "--io", description = "print host I/O statistics")
     boolean io;
 
     @Override
@@ -157,7 +155,7 @@ final class DiskBytes {
         return asked;
       }
       if (Files.isDirectory(from)) {
-        throw new UsageException(from + " is a folder", "give a file with --from");
+        throw new UsageException(from + " is a directory", "give a file with --from");
       }
       return Files.isRegularFile(from) ? Math.min(asked, Files.size(from)) : asked;
     }
@@ -166,8 +164,8 @@ final class DiskBytes {
       if (pattern != null) {
         if (length == null || from != null || pattern > 255) {
           throw new UsageException(
-              "--pattern takes a byte and needs --length, and no --from",
-              "write, for example: --pattern 0x5a --length 64K");
+              "--pattern takes one byte, requires --length and excludes --from",
+              "for example: --pattern 0x5a --length 64K");
         }
         return new RepeatedByte(pattern.byteValue(), length);
       }
@@ -176,8 +174,8 @@ final class DiskBytes {
       }
       if (session.terminal().tty().in()) {
         throw new UsageException(
-            "there is nothing to write: standard input is your terminal",
-            "send it bytes: ... < FILE, or use --from FILE, or --pattern BYTE --length SIZE");
+            "nothing to write: standard input is a terminal",
+            "redirect the input (... < FILE), or use --from FILE or --pattern BYTE --length SIZE");
       }
       return session.terminal().in();
     }
@@ -204,7 +202,7 @@ final class DiskBytes {
       apply(session, address);
       session.answer(
           Shapes.shape().with("disk", disk).with("offset", offset).with("length", length),
-          "%s: %s from 0x%x on %s"
+          "%s: %s at 0x%x %s"
               .formatted(disk, ByteSize.show(length, session.options().exact), offset, done()));
     }
   }
@@ -212,7 +210,7 @@ final class DiskBytes {
   /// Makes a range read as zero.
   @Command(
       name = "zero",
-      description = "Makes a range of a disk read as zero, without writing zeros where it can.",
+      description = "Zeroes a range of a disk, without writing data where possible.",
       footerHeading = "%nExample:%n",
       footer = "  varve disk zero shop 1M 64K")
   static final class Zero extends Range {
@@ -231,9 +229,7 @@ final class DiskBytes {
   @Command(
       name = "discard",
       description = {
-        "Gives up a range of a disk that is no longer needed, as a guest's TRIM does. Whole"
-            + " clusters",
-        "go back to the store; what the range reads as afterwards is not promised.",
+        "Discards a range of a disk, like a guest's TRIM. Whole clusters are returned to the", "file system. The content of the range is undefined afterwards.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk discard shop 1M 64K")

@@ -27,26 +27,20 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     aliases = "rm",
     description = {
-      "Deletes disks, and with --with-snapshots their snapshots too. Fast clones of them live on:",
-      "the layers that they read stay, without a name, until the last reader is gone. The file of",
-      "an external pool is deleted too; 'disk unregister' hands it back instead. With --grace, or",
-      "where the pool says so, a disk on virtual storage can come back for a time with all its",
-      "snapshots ('varve disk undelete'), and keeps its space for so long. --dry-run tells what",
-      "would be freed, and what stands on it; an image outside of the pool is not known, unless a",
-      "program has it open: 'varve snapshot hold' keeps what it stands on.",
+      "Deletes disks, and with --with-snapshots their snapshots. Fast clones keep working:", "shared layers remain until the last clone is deleted. On external storage the image", "file is deleted too; use 'varve disk unregister' to keep it.", "", "With --grace, or the pool's --undelete-for setting, a disk on virtual storage and its", "snapshots can be recovered for a time ('varve disk undelete'). They use their space", "until then.", "", "Varve detects an overlay outside the pool only while a program has it open. Protect", "its backing snapshot with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve disk delete shop --with-snapshots --dry-run",
       "  varve disk delete shop --with-snapshots --yes",
       "  varve disk delete shop --with-snapshots --grace 24h",
-      "  varve disk delete 'desk-*'                  # every disk of such a name",
+      "  varve disk delete 'desk-*'                  # all matching disks",
     })
 final class DiskDelete extends Action {
   @Parameters(arity = "1..*", paramLabel = "DISK", description = "or a pattern, such as 'web-*'")
   List<String> disks = List.of();
 
-  @Option(names = "--with-snapshots", description = "its snapshots go with it")
+  @Option(names = "--with-snapshots", description = "also delete its snapshots")
   boolean withSnapshots;
 
   @Mixin DeleteChoice choice = new DeleteChoice();
@@ -87,7 +81,7 @@ final class DiskDelete extends Action {
       if (found.isEmpty()) {
         throw new NotFoundException(
             ProblemCode.DISK_NOT_FOUND,
-            "no disk is called like '" + text + "'",
+            "no disk matches '" + text + "'",
             "List the disks: varve disk list.");
       }
       found.forEach(disk -> chosen.putIfAbsent(disk.address(), disk));
@@ -133,7 +127,7 @@ final class DiskDelete extends Action {
                     .formatted(
                         chosen.size() == 1 ? "its" : "their", Count.of(snapshots, "snapshot")),
             chosen.stream().anyMatch(disk -> forGood(session, disk))
-                ? " For good; --grace 24h keeps %s for a day."
+                ? " This is permanent; --grace 24h keeps %s for a day."
                     .formatted(chosen.size() == 1 ? "it" : "them")
                 : "",
             chosen.size() == 1 ? notes(session, first) : "");

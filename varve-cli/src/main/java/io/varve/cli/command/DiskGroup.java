@@ -22,7 +22,7 @@ import picocli.CommandLine.TypeConversionException;
 @Command(
     name = "disk",
     description =
-        "Disks, what a guest sees. A disk is called DISK, or POOL/DISK where pools share a name.",
+        "Manages disks. Address a disk as DISK, or as POOL/DISK if several pools use the name.",
     subcommands = {
       DiskGroup.Create.class,
       DiskTransfer.Import.class,
@@ -52,8 +52,7 @@ final class DiskGroup {
   @Command(
       name = "create",
       description = {
-        "Makes an empty disk. It takes space on the host only as it is written, whatever SIZE",
-        "says. The guest opens the file that this prints, in format qcow2.",
+        "Creates an empty disk. It is thin-provisioned: it uses space on the host only as it is", "written. The command prints the qcow2 file for the VM to open.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -68,7 +67,7 @@ final class DiskGroup {
         index = "1",
         paramLabel = "SIZE",
         converter = DiskSizeConverter.class,
-        description = "that the guest sees: 10G, 1.5T, or bytes; rounded up to 512")
+        description = "virtual size: 10G, 1.5T, or bytes; rounded up to a multiple of 512")
     long size;
 
     @Option(
@@ -76,37 +75,36 @@ final class DiskGroup {
         paramLabel = "SIZE",
         converter = SizeConverter.class,
         defaultValue = "64K",
-        description = "unit of allocation: a power of two from 512 to 2M (default: 64K)")
+        description = "cluster size: a power of two from 512 to 2M (default: 64K)")
     long clusterSize;
 
     @Option(
         names = "--extended-l2",
         description =
-            "32 subclusters per cluster: copies less on a first write (QEMU 5.2 or newer);"
-                + " on virtual storage that is so unless the pool is set otherwise")
+            "use 32 subclusters per cluster, so that a first write copies less (QEMU 5.2 or newer); the default on virtual storage")
     boolean extendedL2;
 
     @Option(
         names = "--qcow2-version",
         paramLabel = "N",
         defaultValue = "3",
-        description = "3, or 2 for very old readers (default: 3)")
+        description = "qcow2 version: 3, or 2 for very old readers (default: 3)")
     int version;
 
     @Option(
         names = "--format-device",
-        description = "on a pool that is a block device: overwrites what the device holds")
+        description = "if the pool is a block device, overwrite its content")
     boolean formatDevice;
 
     @Override
     void run(Session session) throws Exception {
       Target target = Target.of(session.varve(), name);
-      String question = "Overwrites what the device of pool %s holds.".formatted(target.pool());
+      String question = "Overwrites the content of the device of pool %s.".formatted(target.pool());
       if (formatDevice && !session.confirmed(question)) {
         return;
       }
       if (clusterSize > Integer.MAX_VALUE) {
-        throw new UsageException("clusters of that size cannot be", "choose 512 to 2M");
+        throw new UsageException("unsupported cluster size", "choose 512 to 2M");
       }
       DiskSpec spec =
           new DiskSpec(
@@ -132,10 +130,7 @@ final class DiskGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists disks. ON HOST is what the active layer takes in the" + " store,",
-        "REFERENCED the data that the disk reads, in whichever layer, ONLY HERE what of it nothing"
-            + " else",
-        "reads, IF DELETED what the store gets back when the disk goes with its snapshots.",
+        "Lists disks. ON HOST is the space that the active layer uses. REFERENCED is the data", "that the disk reads from all its layers, and EXCLUSIVE is the part that nothing else", "reads. IF DELETED is the space freed by deleting the disk and its snapshots.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -148,10 +143,10 @@ final class DiskGroup {
     @Parameters(
         arity = "0..1",
         paramLabel = "POOL|DISK",
-        description = "only these; a pattern with * and ? can name several")
+        description = "list only these; * and ? are wildcards")
     @Nullable String pool;
 
-    @Option(names = "--deleted", description = "lists deleted disks that can come back instead")
+    @Option(names = "--deleted", description = "list recoverable deleted disks instead")
     boolean deleted;
 
     @Override
@@ -169,11 +164,11 @@ final class DiskGroup {
                   Column.right("ON HOST"),
                   Column.right("SNAPSHOTS"),
                   Column.right("DEPTH"),
-                  Column.left("STANDS ON"),
+                  Column.left("PARENT"),
                   Column.right("REFERENCED"),
-                  Column.right("ONLY HERE"),
+                  Column.right("EXCLUSIVE"),
                   Column.right("IF DELETED"))
-              .spare("REFERENCED", "DEPTH", "ONLY HERE", "IF DELETED", "STANDS ON");
+              .spare("REFERENCED", "DEPTH", "EXCLUSIVE", "IF DELETED", "PARENT");
       Accounts accounts =
           Accounts.ofDisks(session, disks.stream().map(DiskView::pool).distinct().toList());
       for (DiskView disk : disks) {
@@ -245,7 +240,7 @@ final class DiskGroup {
       facts.row("chain", deep == null ? Count.of(disk.depth(), "layer") : deep);
       facts.row("snapshots", disk.snapshots());
       facts.row(
-          "stands on",
+          "parent",
           disk.parent() == null
               ? "no snapshot"
               : address(disk.parent())
@@ -270,11 +265,7 @@ final class DiskGroup {
       name = "rename",
       aliases = "mv",
       description = {
-        "Gives a disk another name in its pool. Its snapshots and clones stay as they are, and no",
-        "file moves: a VM goes on with the path that it has. On virtual storage the disk may be in",
-        "use; on external storage the header of the image names the disk, so stop its VM first.",
-        "A VM asks 'varve serve' for its disk by name: detach the disk before, and attach it"
-            + " after.",
+        "Renames a disk within its pool. No file is moved, and snapshots and clones are not", "affected.", "", "On virtual storage the disk may be in use. On external storage, stop its VM first. VMs", "request disks from 'varve serve' by name, so detach a served disk first and attach it", "again afterwards.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk rename main/shop shop-old")
@@ -282,7 +273,7 @@ final class DiskGroup {
     @Parameters(index = "0", paramLabel = "DISK")
     String disk = "";
 
-    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "without the pool")
+    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "the new name, without the pool")
     String newName = "";
 
     @Override
@@ -290,7 +281,7 @@ final class DiskGroup {
       DiskAddress address = DiskAddress.parseDisk(disk);
       DiskView view = session.varve().disks().rename(address, newName);
       session.answer(
-          Shapes.disk(view), "disk %s: was %s".formatted(view.address(), address.disk()));
+          Shapes.disk(view), "disk %s: renamed from %s".formatted(view.address(), address.disk()));
     }
   }
 
@@ -298,8 +289,7 @@ final class DiskGroup {
   @Command(
       name = "resize",
       description = {
-        "Sets the size that the guest sees. Growing costs nothing; the new end reads as zero.",
-        "Shrinking drops what lies behind the new end, asks first, and needs --shrink.",
+        "Changes the virtual size of a disk. Growing uses almost no space, and the new range", "reads as zeros. Shrinking discards the data beyond the new size; it requires --shrink", "and a confirmation.",
       },
       footerHeading = "%nExample:%n",
       footer = {"  varve disk resize shop 80G", "  varve disk resize shop +10G"})
@@ -310,10 +300,10 @@ final class DiskGroup {
     @Parameters(
         index = "1",
         paramLabel = "SIZE",
-        description = "the new size, as 80G, or how much is added, as +10G")
+        description = "the new size (80G), or the amount to add (+10G)")
     String size = "";
 
-    @Option(names = "--shrink", description = "the new size may be smaller than the old one")
+    @Option(names = "--shrink", description = "allow a smaller size")
     boolean shrink;
 
     @Override
@@ -323,7 +313,7 @@ final class DiskGroup {
       DiskView before = session.varve().disks().show(address);
       long wanted = Sectors.roundUp(size.startsWith("+") ? before.size() + given : given);
       String question =
-          "Shrinks %s from %s to %s. What lies behind the new end is lost."
+          "Shrinks %s from %s to %s. Data beyond the new size is lost."
               .formatted(before.address(), session.size(before.size()), session.size(wanted));
       if (shrink && wanted < before.size() && !session.confirmed(question)) {
         return;
@@ -343,7 +333,7 @@ final class DiskGroup {
           : DiskSizeConverter.read(text);
     } catch (IllegalArgumentException | TypeConversionException e) {
       throw new UsageException(
-          "SIZE: " + e.getMessage(), "write the new size, as 80G, or what is added, as +10G");
+          "SIZE: " + e.getMessage(), "give the new size (80G), or the amount to add (+10G)");
     }
   }
 

@@ -76,14 +76,7 @@ final class DiskTransfer {
   @Command(
       name = "import",
       description = {
-        "Copies an image into a pool as a new disk. FILE stays as it is. Holes and zeros are",
-        "skipped, and the disk takes only what the data needs. The format is what --format says,",
-        "else what the content plainly is, and the answer tells it. A file without the mark of a",
-        "format is a raw disk if its name ends with .raw, .img or .iso. A .vmdk may name files"
-            + " beside",
-        "it that hold its data. Each disk of an OVA becomes one: NAME, NAME-2 and so on.",
-        "Of a VM with snapshots on Hyper-V or ESXi, name the newest image of the disk (.avhdx,",
-        ".avhd, .vmdk). Those beneath it are found beside it, and become snapshots.",
+        "Copies an image into a pool as a new disk. FILE is not modified. Holes and zeros are", "skipped.", "", "The format is detected from the content unless --format is given, and is shown in the", "output. A file without a format signature is imported as raw if its name ends with", ".raw, .img or .iso. A .vmdk may refer to data files in its directory. Each disk of an", "OVA becomes a disk: NAME, NAME-2 and so on.", "", "For a Hyper-V or ESXi VM with snapshots, give the newest image (.avhdx, .avhd, .vmdk).", "Its parent images must be in the same directory, and become snapshots.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -113,24 +106,24 @@ final class DiskTransfer {
     void run(Session session) throws Exception {
       Path image = ofAddress(file).toAbsolutePath().normalize();
       if (file.toString().isEmpty()) {
-        throw new UsageException("the name of the image is empty", "name the file that holds it");
+        throw new UsageException("the name of the image is empty", "give the path of an image file");
       }
       if (Files.isDirectory(image)) {
-        throw new UsageException(file + " is a folder", "name the image that lies in it");
+        throw new UsageException(file + " is a directory", "give the path of an image in it");
       }
       if (WEB.matcher(file.toString()).lookingAt()) {
         throw new UsageException(
-            "an image is imported from a file, not from the web",
+            "images are imported from files, not from URLs",
             "download it first, with curl -LO or wget, and import the file");
       }
       if (!Files.exists(image)) {
         if (format != null || formatOfName(image) != null) {
           throw new NotFoundException(
-              ProblemCode.FILE_NOT_FOUND, "there is no image " + image, "Check the path.");
+              ProblemCode.FILE_NOT_FOUND, "no such image: " + image, "Check the path.");
         }
         throw new UsageException(
-            "there is no image '" + file + "'",
-            "name the disk first, then the image: varve disk import POOL/NAME FILE");
+            "no such image: '" + file + "'",
+            "give the disk first, then the image: varve disk import POOL/NAME FILE");
       }
       ImportSource source = ImportSource.of(image, format);
       Target target = Target.of(session.varve(), name);
@@ -160,8 +153,7 @@ final class DiskTransfer {
   @Command(
       name = "register",
       description = {
-        "Takes an existing qcow2 image of an external pool as a disk, where it lies. Nothing is",
-        "copied; only Varve's identity is written into its header, and QEMU ignores that.",
+        "Registers an existing qcow2 image on external storage as a disk, in place. Nothing is", "copied. Varve adds a header extension, which QEMU ignores.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk register san/db /mnt/lun7/db.qcow2")
@@ -195,8 +187,7 @@ final class DiskTransfer {
   @Command(
       name = "unregister",
       description = {
-        "Hands the image of an external pool back: it stays where it lies, with its compute",
-        "snapshots, and is no disk of Varve's any more. The inverse of register.",
+        "Removes a disk on external storage from Varve and keeps its image, including its", "compute snapshots. This is the inverse of register.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk unregister san/db")
@@ -211,7 +202,7 @@ final class DiskTransfer {
       session.varve().disks().unregister(address);
       session.answer(
           Shapes.disk(before),
-          "%s: handed back; the image stays at %s".formatted(before.address(), before.file()));
+          "%s: unregistered; the image remains at %s".formatted(before.address(), before.file()));
     }
   }
 
@@ -219,9 +210,7 @@ final class DiskTransfer {
   @Command(
       name = "export",
       description = {
-        "Writes a disk into one image that depends on nothing. DISK@SNAP gives what it was at the",
-        "snapshot, and DISK what it is now, also while its VM runs. This is how to make a backup",
-        "elsewhere. The format is that of --format, else what the name ends with.",
+        "Exports a disk or a snapshot (DISK@SNAP) to a standalone image. The VM may be running;", "the image then has the content of the disk at the start of the command. The format is", "taken from --format, or else from the file name extension.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -246,26 +235,25 @@ final class DiskTransfer {
         names = "--compress",
         paramLabel = "zlib|zstd",
         description = {
-          "compress the clusters of a qcow2 FILE: zlib is read by everyone, zstd by QEMU 5.1 and",
-          "newer, in a fraction of the time"
+          "compress a qcow2 FILE: zlib works everywhere; zstd is much faster and needs QEMU 5.1", "or newer"
         })
     @Nullable Compression compress;
 
-    @Option(names = "--replace", description = "FILE may exist and is overwritten")
+    @Option(names = "--replace", description = "overwrite FILE if it exists")
     boolean replace;
 
     @Override
     void run(Session session) throws Exception {
       if (Files.isDirectory(file)) {
         throw new UsageException(
-            file + " is a folder",
-            "name a file in it: "
+            file + " is a directory",
+            "give a file in it: "
                 + ShellWord.of(file.resolve(DiskAddress.parse(source).disk() + ".qcow2")));
       }
       LayerFormat declared = format == null ? formatOfName(file) : declared(format);
       if (declared == null) {
         throw new UsageException(
-            "the name of %s does not tell its format".formatted(file),
+            "cannot determine the format from the name %s".formatted(file),
             "add --format qcow2 or --format raw");
       }
       Path target = file.toAbsolutePath().normalize();

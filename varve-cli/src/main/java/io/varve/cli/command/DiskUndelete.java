@@ -17,10 +17,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "undelete",
     description = {
-      "Brings a deleted disk back, with the snapshots that were deleted with it. That can be done",
-      "where the delete gave it time (--grace), or the pool gives it to all ('varve pool set').",
-      "'varve disk list --deleted' shows which can come back, and until when. Of several that had",
-      "the name, the one with the most time left comes back.",
+      "Recovers a deleted disk and the snapshots that were deleted with it. This requires a", "grace period, from --grace or from the pool's --undelete-for setting.", "", "'varve disk list --deleted' shows recoverable disks. If several had the name, the one", "with the most time left is recovered.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -32,7 +29,7 @@ final class DiskUndelete extends Action {
   @Parameters(paramLabel = "DISK")
   String disk = "";
 
-  @Option(names = "--as", paramLabel = "NEW-NAME", description = "where the old name is taken")
+  @Option(names = "--as", paramLabel = "NEW-NAME", description = "a new name, if the old one is taken")
   @Nullable String newName;
 
   @Override
@@ -40,7 +37,7 @@ final class DiskUndelete extends Action {
     DiskView view = session.varve().disks().undelete(DiskAddress.parseDisk(disk), newName);
     session.answer(
         Shapes.disk(view),
-        "%s: is back%s, with %s"
+        "%s: recovered%s, with %s"
             .formatted(
                 view.address(),
                 newName == null ? "" : ", was " + disk,
@@ -55,7 +52,7 @@ final class DiskUndelete extends Action {
         new Table(
             Column.left("DELETED"),
             Column.right("SNAPSHOTS"),
-            Column.left("CAN COME BACK UNTIL"),
+            Column.left("RECOVERABLE UNTIL"),
             Column.right("ON HOST"));
     for (DeletedDiskView view : deleted) {
       table.row(
@@ -67,7 +64,7 @@ final class DiskUndelete extends Action {
     session.answer(
         Shapes.list("deleted", deleted.stream().map(DiskUndelete::shape).toList()),
         table,
-        "no deleted disk can come back; for those to come: varve pool set POOL --undelete-for 7d");
+        "no recoverable disks; to keep future deletes: varve pool set POOL --undelete-for 7d");
   }
 
   private static Shapes.Shape shape(DeletedDiskView view) {

@@ -18,17 +18,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "doctor",
     description = {
-      "Finds what is wrong with pools, and mends it if asked.",
-      "It looks at their files and at what the catalog has of them, for: files that nothing names,",
-      "leftovers, layers that are missing, broken, of another maker or under a wrong name, wrong",
-      "bases, circles, sizes and permissions, stale indexes, verbs that were cut short, a catalog",
-      "that lags behind the files. Nothing changes unless --fix is given; then each repair is",
-      "named. No repair guesses, and none deletes what could be of use: files that nothing"
-          + " names",
-      "go to the pool's folder 'set-aside'.",
-      "",
-      "Exit codes: 0 nothing is wrong any more, 1 could not look, 3 --fix would mend the rest,",
-      "4 something is left for a person.",
+      "Finds problems in pools, and repairs them with --fix. It compares the files with the", "metadata, and reports missing, damaged, foreign and unreferenced layers, wrong", "backing files and permissions, stale indexes, interrupted operations, and VM", "definitions that refer to the wrong layer.", "", "--fix makes only unambiguous repairs and lists each one. It moves unreferenced files", "to the pool's 'set-aside' directory instead of deleting them.", "", "Exit codes: 0 no problems remain, 1 the check failed, 3 --fix can repair the remaining", "problems, 4 manual action is needed.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -40,12 +30,12 @@ final class DoctorAction extends Action {
   @Parameters(arity = "0..*", paramLabel = "POOL", description = "default: all pools")
   List<String> pools = new ArrayList<>();
 
-  @Option(names = "--fix", description = "mends what can be mended without guessing")
+  @Option(names = "--fix", description = "repair what can be repaired safely")
   boolean fix;
 
   @Option(
       names = "--deep",
-      description = "checks the index of every layer too, as 'varve check' does; reads all of it")
+      description = "also check the whole index of every layer, as 'varve check' does")
   boolean deep;
 
   @Override
@@ -57,7 +47,7 @@ final class DoctorAction extends Action {
     List<DoctorReport> reports = new ArrayList<>();
     List<String> lines = new ArrayList<>();
     for (String name : names) {
-      session.looking("looking at pool " + name);
+      session.looking("checking pool " + name);
       DoctorReport report = session.varve().upkeep().doctor(name, new DoctorSpec(fix, deep));
       reports.add(report);
       lines.addAll(session.script() ? table(report) : text(report));
@@ -68,7 +58,7 @@ final class DoctorAction extends Action {
           .forEach(pool -> lines.addAll(StoreWarning.of(session, pool.path())));
     }
     if (names.isEmpty() && !session.script()) {
-      lines.add("there is no pool to look at: varve pool create, or varve pool rescan FOLDER");
+      lines.add("there are no pools: varve pool create, or varve pool rescan FOLDER");
     }
     List<String> limits = LayerLimitWarnings.due(session, names::contains);
     session.answer(
@@ -101,12 +91,12 @@ final class DoctorAction extends Action {
     long left = report.mendable() + report.forPeople();
     long mended = report.ailments().size() - left;
     lines.add(
-        "pool %s: %s looked at, %s%s"
+        "pool %s: %s checked, %s%s"
             .formatted(
                 report.pool(),
                 Count.of(report.layers(), "layer"),
-                left == 0 ? "nothing is wrong" : Count.of(left, "thing") + " wrong",
-                mended == 0 ? "" : ", " + mended + " mended"));
+                left == 0 ? "no problems found" : Count.of(left, "thing") + " wrong",
+                mended == 0 ? "" : ", " + mended + " repaired"));
     for (Ailment each : report.ailments()) {
       lines.add(
           "  %s %s%s"
@@ -121,10 +111,10 @@ final class DoctorAction extends Action {
 
   private static String advice(Ailment each) {
     if (each.mended()) {
-      return "mended: " + each.repair();
+      return "repaired: " + each.repair();
     }
     return each.repair() != null
         ? "--fix would: " + each.repair()
-        : "cure: " + CureText.of(each.cure());
+        : "fix: " + CureText.of(each.cure());
   }
 }

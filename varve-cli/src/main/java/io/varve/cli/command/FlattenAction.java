@@ -15,13 +15,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "flatten",
     description = {
-      "Makes a fast clone stand alone: copies what it reads from layers of other disks into its",
-      "own, and cuts it loose. It reads the same at every moment; other clones of the same",
-      "snapshot, and the disk that it came from, go on meanwhile, and a VM may read it. A clone",
-      "whose active layer has to be filled in must not be written by a VM meanwhile: the job",
-      "waits. What nothing reads afterwards is freed. The work is a job that survives a crash; it",
-      "is run at once unless --background leaves it to 'varve job run'.",
-      "A clone that a client has from 'varve serve' need not wait: the server runs the job.",
+      "Makes a fast clone independent by copying the data that it shares with other disks.", "The content of the clone does not change, and other clones and the source are not", "affected. Layers that nothing reads afterwards are freed.", "", "The work is a job that resumes after a crash. If it must copy into the clone's active", "layer, it waits while a VM writes to that layer. A disk served by 'varve serve' is", "flattened while in use.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -34,12 +28,12 @@ final class FlattenAction extends Action {
 
   @Option(
       names = {"-n", "--dry-run"},
-      description = "changes nothing; tells what would be moved and freed")
+      description = "show what would be moved and freed, and change nothing")
   boolean dryRun;
 
   @Option(
       names = {"--background", "--no-wait"},
-      description = "returns once the job is queued, for 'varve job run'")
+      description = "queue the job for 'varve job run' and return")
   boolean background;
 
   @Override
@@ -53,7 +47,7 @@ final class FlattenAction extends Action {
       lines.addAll(LeftJobs.lines(session, List.of(job)));
     }
     lines.addFirst(
-        "disk %s: reads %s of other disks; %s to be moved, %s to be taken, %s to be freed"
+        "disk %s: reads %s of other disks; %s to be moved, %s to be allocated, %s to be freed"
             .formatted(
                 preview.disk(),
                 Count.of(preview.layers(), "layer"),

@@ -27,7 +27,7 @@ final class HeldSpace {
       int held = heldBeside(file);
       if (held > 0) {
         lines.add(
-            "  the VM of %s has %s open still: the space comes back when it ends"
+            "  the VM of %s still has %s open; the space is freed when the VM stops"
                 .formatted(disk, Count.of(held, "deleted file")));
       }
     }

@@ -46,9 +46,9 @@ final class ImportCures {
       case ZSTD -> unpack("zstd -dc", file);
       case BZIP2 -> unpack("bzip2 -dc", file);
       case LZ4 -> unpack("lz4 -dc", file);
-      case ZIP -> "unpack it, and import the image that comes out: unzip " + word;
-      case SEVEN_ZIP, RAR -> "unpack it, and import the image that comes out: 7z x " + word;
-      case TAR -> "unpack it, and import the image that comes out: tar -xf " + word;
+      case ZIP -> "unpack it, and import the image inside: unzip " + word;
+      case SEVEN_ZIP, RAR -> "unpack it, and import the image inside: 7z x " + word;
+      case TAR -> "unpack it, and import the image inside: tar -xf " + word;
       case DMG -> convert("dmg", file);
       case LUKS ->
           "add --format raw if its guest encrypted it, which keeps it as it is. If QEMU did,"
@@ -59,12 +59,11 @@ final class ImportCures {
               + " -O qcow2 "
               + ShellWord.of(beside(file, ".qcow2"));
       case WIM ->
-          "it holds files and no disk: make an empty disk, and let the setup of Windows put them"
-              + " there";
+          "it contains files, not a disk: create an empty disk and install Windows from it";
       case VMA ->
-          "take it apart on a Proxmox host, and import the disks: vma extract " + word + " DIR";
+          "extract it on a Proxmox host, and import the disks: vma extract " + word + " DIR";
       case EWF ->
-          "make a raw disk of it, and import that: ewfexport -u -f raw -t %s %s"
+          "convert it to a raw image, and import that: ewfexport -u -f raw -t %s %s"
               .formatted(ShellWord.of(beside(file, ".export")), word);
       case OVF ->
           named(
@@ -75,7 +74,7 @@ final class ImportCures {
                   .map(name -> Files.exists(file.resolveSibling(name)) ? name : Ovf.decoded(name)));
       case VMX -> named(file, disksIn(storage, DISK_OF_VMX));
       case VBOX -> named(file, disksIn(storage, DISK_OF_VBOX));
-      default -> "add --format raw, if it holds a disk byte for byte";
+      default -> "add --format raw if it is a raw disk image";
     };
   }
 
@@ -91,11 +90,11 @@ final class ImportCures {
   private static String unpack(String command, Path file) {
     String name = String.valueOf(file.getFileName());
     if (ARCHIVE.matcher(name).matches()) {
-      return "unpack it, and import the image that comes out: tar -xf " + ShellWord.of(file);
+      return "unpack it, and import the image inside: tar -xf " + ShellWord.of(file);
     }
     Path plain = file.resolveSibling(name.replaceFirst("\\.(gz|xz|zst|bz2|lz4)$", ""));
     Path free = Files.exists(plain) ? beside(file, ".unpacked") : plain;
-    return "unpack it, and import what comes out: %s %s >%s"
+    return "decompress it, and import the result: %s %s >%s"
         .formatted(command, ShellWord.of(file), ShellWord.of(free));
   }
 
@@ -118,7 +117,7 @@ final class ImportCures {
             .map(disk -> ShellWord.of(file.resolveSibling(String.valueOf(disk))))
             .collect(Collectors.joining(", "));
     return names.isEmpty()
-        ? "import the disks of the VM, which it does not name"
+        ? "import the disk images of the VM; this file does not list them"
         : "import its disks: " + names;
   }
 
@@ -127,7 +126,7 @@ final class ImportCures {
     Path descriptor = descriptorOf(file);
     return descriptor != null
         ? "Import its descriptor: " + ShellWord.of(descriptor)
-        : "Add --format raw, if it holds a disk byte for byte";
+        : "Add --format raw if it is a raw disk image";
   }
 
   /// For text that has come in the place of an image; null for all else. A disk has whole sectors,
@@ -144,15 +143,14 @@ final class ImportCures {
     }
     String text = new String(start, StandardCharsets.UTF_8).replaceFirst("^\ufeff?\\s*", "");
     if (PAGE.matcher(text).lookingAt()) {
-      return "download it again: a server has sent a page or an error in its place";
+      return "download it again: the server sent a web page or an error instead of the image";
     }
     if (text.startsWith("version https://git-lfs")) {
-      return "fetch the image that it stands for: git lfs pull";
+      return "fetch the image that this pointer file refers to: git lfs pull";
     }
     return Files.size(file) % SECTOR == 0
         ? null
-        : "copy the image again from its source, or add --format raw to take these bytes as they"
-            + " are";
+        : "copy the image again from its source, or add --format raw to import the file as it is";
   }
 
   /// The file that names this one as a part of its disk; null if none does.

@@ -37,7 +37,7 @@ record ImportSource(List<ImportSpec> images, String told) {
       LayerFormat format = DiskTransfer.declared(declared);
       return one(
           ImportSpec.declared(file, format),
-          "taken as %s, as --format says".formatted(format.id()));
+          "imported as %s (--format)".formatted(format.id()));
     }
     try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE)) {
       if (storage.size() == 0) {
@@ -68,7 +68,7 @@ record ImportSource(List<ImportSpec> images, String told) {
       throws IOException {
     Path descriptor = content == FileContent.VMDK ? ImportCures.descriptorOf(file) : null;
     if (descriptor != null) {
-      throw refused(file, "one part of a VMDK", "import it whole: " + ShellWord.of(descriptor));
+      throw refused(file, "one part of a VMDK", "import the whole VMDK: " + ShellWord.of(descriptor));
     }
     String words =
         content.words()
@@ -81,12 +81,12 @@ record ImportSource(List<ImportSpec> images, String told) {
     if (content == FileContent.VMDK_DESCRIPTOR) {
       throw refused(
           file,
-          content.words() + ", which names other files, and its name does not end with .vmdk",
-          "add --format vmdk, if you trust it: the files beside it that it names are read then");
+          content.words() + ", which refers to other files, and its name does not end with .vmdk",
+          "if you trust it, add --format vmdk; the files that it refers to are then read");
     }
-    String whatever = named == null ? "" : ", although its name stands for " + named.id();
+    String whatever = named == null ? "" : ", although its name suggests " + named.id();
     String otherwise =
-        named == LayerFormat.RAW ? " (--format raw takes its bytes as they are)" : "";
+        named == LayerFormat.RAW ? " (--format raw imports the file as it is)" : "";
     return one(ImportSpec.found(file, format), words + whatever + otherwise);
   }
 
@@ -101,7 +101,7 @@ record ImportSource(List<ImportSpec> images, String told) {
               .toList();
       return names.isEmpty()
           ? ""
-          : "; the VM's memory saved in %s stays behind".formatted(String.join(", ", names));
+          : "; the VM memory saved in %s is not imported".formatted(String.join(", ", names));
     } catch (ImageException _) {
       // The import tells what is wrong, with its cure.
       return "";
@@ -111,7 +111,7 @@ record ImportSource(List<ImportSpec> images, String told) {
   private static ImportSource unmarked(Path file, @Nullable LayerFormat named) throws IOException {
     String text = ImportCures.ofText(file);
     if (text != null) {
-      throw refused(file, "text, and no disk", text);
+      throw refused(file, "text, not a disk image", text);
     }
     if (named == LayerFormat.RAW) {
       String words = "a raw disk" + NewerImage.above(file, LayerFormat.RAW);
@@ -119,11 +119,11 @@ record ImportSource(List<ImportSpec> images, String told) {
     }
     if (named == null) {
       throw new UsageException(
-          "neither the name of %s nor its content tells its format".formatted(file),
-          "add --format raw, if it holds a disk byte for byte");
+          "cannot determine the format of %s from its name or content".formatted(file),
+          "add --format raw if it is a raw disk image");
     }
     throw new WrongFormatException(
-        "%s: its name stands for %s, but it has no mark of any image format. %s"
+        "%s: its name suggests %s, but it has no image format signature. %s"
             .formatted(file, named.id(), ImportCures.ofUnmarked(file)));
   }
 
@@ -137,21 +137,21 @@ record ImportSource(List<ImportSpec> images, String told) {
     for (Ovf.Disk disk : Ovf.ofArchive(archive)) {
       String name = disk.file();
       if (name == null) {
-        names.add("an empty disk of %s, which is left out".formatted(disk.capacity()));
+        names.add("an empty disk of %s, which is skipped".formatted(disk.capacity()));
         continue;
       }
       LayerFormat format = formatInPlace(archive, disk);
       if (format == null) {
         throw refused(
             ova,
-            "an OVA with a disk that cannot be read in its place: " + name,
+            "an OVA with a disk that cannot be read in place: " + name,
             "unpack it, and import each disk: tar -xf " + ShellWord.of(ova));
       }
       images.add(new ImportSpec(ova, format, disk.offset(), disk.length(), false));
       names.add(name);
     }
     if (images.isEmpty()) {
-      throw refused(ova, "an OVA without a disk", "make an empty one: varve disk create");
+      throw refused(ova, "an OVA without a disk", "create an empty one: varve disk create");
     }
     return new ImportSource(
         images, "%s: an OVA with %s".formatted(ova.getFileName(), String.join(", ", names)));

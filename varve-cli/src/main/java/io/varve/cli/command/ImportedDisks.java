@@ -55,7 +55,7 @@ final class ImportedDisks {
       if (taken.contains(name(i))) {
         throw new AlreadyExistsException(
             ProblemCode.DISK_EXISTS,
-            "pool '%s' has a disk '%s' already, and the file has %d disks"
+            "pool '%s' already has a disk '%s', and the file has %d disks"
                 .formatted(target.pool(), name(i), count),
             "Choose another name.");
       }

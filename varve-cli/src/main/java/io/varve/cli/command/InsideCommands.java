@@ -88,7 +88,7 @@ final class InsideCommands implements Commands {
         words.contains("delete") && words.stream().anyMatch(Glob::isOne)
             ? ErrorReport.of(
                 ready.root,
-                new UsageException("a pattern deletes nothing here", "name what is to go"),
+                new UsageException("patterns are not accepted here", "give the exact name"),
                 "--json")
             : CommandTree.run(ready.root, ready::parser, all.toArray(String[]::new));
     Outcome outcome =

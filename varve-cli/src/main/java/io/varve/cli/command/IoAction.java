@@ -19,13 +19,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "io",
     description = {
-      "Shows what the guest's I/O costs on the host. What the disk was asked for through Varve,"
-          + " and",
-      "the reads, writes, bytes and flushes of that, counted by the storage itself. With --probe it"
-          + " makes the",
-      "experiment instead: scratch images in the disk's pool are written before and after a",
-      "snapshot of each kind, and the cost of one guest write is shown for each moment.",
-      "COW is a compute snapshot, ROW a storage snapshot; bytes are read plus written.",
+      "Shows the host I/O that guest I/O causes. It lists the requests made through Varve,", "and the resulting reads, writes, bytes and flushes on the host.", "", "With --probe, it writes to scratch images in the disk's pool before and after a", "snapshot of each kind, and shows the cost of one guest write. COW is a compute", "snapshot, and ROW a storage snapshot. Bytes include reads and writes.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -39,17 +33,17 @@ final class IoAction extends Action {
   @Parameters(paramLabel = "DISK")
   String disk = "";
 
-  @Option(names = "--reset", description = "sets the counters to zero after showing them")
+  @Option(names = "--reset", description = "reset the counters after showing them")
   boolean reset;
 
-  @Option(names = "--probe", description = "measures what a write costs, on scratch images")
+  @Option(names = "--probe", description = "measure the cost of a write, on scratch images")
   boolean probe;
 
   @Option(
       names = "--writes",
       paramLabel = "N",
       defaultValue = "64",
-      description = "probe: guest writes for each figure (default: 64)")
+      description = "probe: guest writes per measurement (default: 64)")
   int writes;
 
   @Option(
@@ -57,7 +51,7 @@ final class IoAction extends Action {
       paramLabel = "SIZE",
       converter = SizeConverter.class,
       defaultValue = "4K",
-      description = "probe: bytes of each (default: 4K)")
+      description = "probe: size of each write (default: 4K)")
   long writeSize;
 
   @Option(
@@ -65,13 +59,13 @@ final class IoAction extends Action {
       paramLabel = "SIZE",
       converter = SizeConverter.class,
       defaultValue = "64K",
-      description = "probe: clusters of the scratch images (default: 64K)")
+      description = "probe: cluster size of the scratch images (default: 64K)")
   long clusterSize;
 
   @Option(
       names = "--extended-l2",
       negatable = true,
-      description = "probe: scratch images with subclusters, or without (default: as new layers)")
+      description = "probe: whether the scratch images have subclusters (default: as new layers)")
   @Nullable Boolean extendedL2;
 
   @Override
@@ -86,26 +80,26 @@ final class IoAction extends Action {
     if (session.script()) {
       lines.addAll(IoText.counters(session, io).forScripts());
     } else {
-      lines.add("disk %s, through Varve, since it was made or reset:".formatted(disk));
+      lines.add("disk %s, I/O through Varve since its creation or the last reset:".formatted(disk));
       lines.addAll(session.table(IoText.counters(session, io), "  "));
     }
     session.answer(Shapes.io(io).with("disk", disk), lines);
     if (reset) {
       session.varve().data().resetIo(address);
-      session.note("counters set to zero");
+      session.note("counters reset");
     }
   }
 
   private void probe(Session session, String pool) {
     if (writeSize > DiskSpec.DEFAULT_CLUSTER_SIZE * 1024L || clusterSize > Integer.MAX_VALUE) {
-      throw new UsageException("that is too large to probe with", "choose sizes up to 2M");
+      throw new UsageException("the probe size is too large", "choose sizes up to 2M");
     }
     boolean parted = extendedL2 == null ? likeNewLayers(session, pool) : extendedL2;
     IoProbeSpec spec = new IoProbeSpec(writes, (int) writeSize, (int) clusterSize, parted);
     List<IoProbeRow> rows = session.varve().data().ioProbe(pool, spec);
     List<String> lines = new ArrayList<>();
     lines.add(
-        "one guest write of %s on %s clusters%s, pool %s: what it cost on the host"
+        "host cost of one guest write of %s on %s clusters%s, pool %s"
             .formatted(
                 ByteSize.human(writeSize),
                 ByteSize.human(clusterSize),

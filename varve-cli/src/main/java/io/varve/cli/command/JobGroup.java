@@ -21,11 +21,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "job",
     description = {
-      "Work that is left to be done: merges of layers whose names are gone, and the like. A verb",
-      "that moves data records a job and runs it at once; with --background it leaves the job for",
-      "'varve job run' (a timer's work, say), or for the next delete beside them.",
-      "A job survives its program: after a kill, its next run goes on where it stood.",
-      "JOB is the id that 'varve job list' shows, or a unique beginning of it.",
+      "Manages background work, such as merges after a delete. A command that moves data", "creates a job and runs it at once. With --background the job is queued for 'varve job", "run' or 'varve upkeep'. An interrupted job resumes on its next run.", "", "JOB is an id from 'varve job list', or a unique prefix of one.",
     },
     subcommands = {
       JobGroup.ListAll.class,
@@ -45,9 +41,7 @@ final class JobGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists the jobs that have not ended. DONE of TOTAL are exact bytes of data that the job"
-            + " has",
-        "to move; data that the store can share between files costs a moment and no space.",
+        "Lists unfinished jobs. DONE and TOTAL are the exact bytes of data to move. Data that", "the file system can reflink takes no extra space.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve job list", "  varve job list main --all --json"})
@@ -55,12 +49,12 @@ final class JobGroup {
     @Parameters(
         arity = "0..1",
         paramLabel = "POOL|DISK",
-        description = "only theirs; a pattern with * and ? can name several")
+        description = "list only the jobs of these; * and ? are wildcards")
     @Nullable String pool;
 
     @Option(
         names = {"-a", "--all"},
-        description = "also jobs that are done, failed or cancelled")
+        description = "include finished, failed and cancelled jobs")
     boolean all;
 
     @Override
@@ -75,7 +69,7 @@ final class JobGroup {
       session.answer(
           JobText.shapes(jobs),
           JobText.table(session, jobs),
-          all ? "no jobs yet" : "nothing is left to be done");
+          all ? "no jobs yet" : "no unfinished jobs");
     }
 
     /// The subject of a job begins with a disk, with its pool or without.
@@ -88,7 +82,7 @@ final class JobGroup {
   /// Shows one job.
   @Command(
       name = "show",
-      description = "Shows what a job does, how far it is, and why it waits or failed.",
+      description = "Shows a job, its progress, and why it is waiting or has failed.",
       footerHeading = "%nExample:%n",
       footer = "  varve job show 3f2a91bc")
   static final class Show extends Action {
@@ -136,15 +130,11 @@ final class JobGroup {
   @Command(
       name = "run",
       description = {
-        "Runs jobs here and now: those named, or all that can be run. Without names, jobs outside"
-            + " of",
-        "their window and paused ones are passed over; a job that waits is tried again. Made to be",
-        "called by a timer: it returns when nothing is left that can be done, with code 1 if a job",
-        "failed.",
+        "Runs the given jobs, or all runnable jobs. Without arguments, it skips paused jobs and", "jobs outside their window, and retries waiting jobs. It returns when no job can make", "progress, with exit code 1 if a job failed.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
-        "  varve job run                   # all that can be run, in all pools",
+        "  varve job run                   # all runnable jobs in all pools",
         "  varve job run --pool main",
         "  varve job run 3f2a91bc          # this one, also outside of its window",
       })
@@ -152,7 +142,7 @@ final class JobGroup {
     @Parameters(arity = "0..*", paramLabel = "JOB")
     List<String> jobs = List.of();
 
-    @Option(names = "--pool", paramLabel = "POOL", description = "only the jobs of this pool")
+    @Option(names = "--pool", paramLabel = "POOL", description = "run only the jobs of this pool")
     @Nullable String pool;
 
     @Override
@@ -168,7 +158,7 @@ final class JobGroup {
             JobText.shapes(views),
             later == 0
                 ? "nothing to do"
-                : "nothing to do now; %s for later: varve job list"
+                : "nothing to do now; %s waiting: varve job list"
                     .formatted(Count.of(later, "job")));
       } else {
         answer(session, views);
@@ -180,10 +170,7 @@ final class JobGroup {
   @Command(
       name = "wait",
       description = {
-        "Returns when jobs have ended, or are paused or blocked: those named, or all. It runs them",
-        "itself, or follows the program that does; it waits for windows to open and for layers",
-        "that are in use. With --timeout it returns after that time at the latest, with code 1 if",
-        "a job is left; the next run goes on where that one stands.",
+        "Waits until the given jobs, or all jobs, have finished or are paused or blocked. It", "runs the jobs itself unless another process does, and waits for time windows and for", "layers in use. After --timeout it returns with exit code 1 if a job is unfinished;", "the job resumes on its next run.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -198,7 +185,7 @@ final class JobGroup {
         names = "--timeout",
         paramLabel = "TIME",
         converter = SpanConverter.class,
-        description = "how long at most: 30s, 10m, 2h (default: for ever)")
+        description = "maximum time to wait: 30s, 10m, 2h (default: no limit)")
     @Nullable Duration timeout;
 
     @Override
@@ -215,7 +202,7 @@ final class JobGroup {
             .terminal()
             .err()
             .println(
-                "waits for %s; Ctrl-C ends the waiting and no job: 'varve job list' has the reasons"
+                ("waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list'" + " shows the reasons")
                     .formatted(Count.of(awaited.size(), "job")));
       }
       List<JobView> views =
@@ -228,7 +215,7 @@ final class JobGroup {
       }
       answer(session, views);
       if (timeout != null && views.stream().anyMatch(job -> isLeft(job.state()))) {
-        session.note("varve: not all jobs ended in that time: varve job list");
+        session.note("varve: some jobs did not finish in time: varve job list");
         session.exitWith(ExitCode.ERROR);
       }
     }
@@ -242,9 +229,7 @@ final class JobGroup {
   @Command(
       name = "pause",
       description = {
-        "Stops jobs until they are resumed. One that runs stops within a moment, also in another",
-        "program; what it has moved is not moved again. A VM that finds its disk locked by a job",
-        "can start then.",
+        "Pauses jobs until they are resumed. A running job stops promptly, also in another", "process, and keeps its progress. A VM whose disk was locked by the job can then", "start.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve job pause 3f2a91bc")
@@ -259,7 +244,7 @@ final class JobGroup {
   @Command(
       name = "resume",
       description = {
-        "Makes paused or failed jobs ready again. It runs nothing itself: see 'varve job run'.",
+        "Makes paused or failed jobs runnable again. Run them with 'varve job run'.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve job resume 3f2a91bc")
@@ -274,9 +259,7 @@ final class JobGroup {
   @Command(
       name = "cancel",
       description = {
-        "Stops jobs for good, and frees what they have copied. Nothing reads differently for it: a",
-        "layer that was to be merged stays as a retired one, until 'varve pool collect' plans the",
-        "merge anew.",
+        "Cancels jobs and frees the data that they have copied. No disk or snapshot changes. A", "layer that was to be merged stays retired until 'varve pool collect' queues the merge", "again.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve job cancel 3f2a91bc")
@@ -290,7 +273,7 @@ final class JobGroup {
   /// Sets the terms of a job.
   @Command(
       name = "set",
-      description = "Sets how fast a job may move data and when it may run, also while it runs.",
+      description = "Sets the rate limit and the time window of a job, also while it runs.",
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve job set 3f2a91bc --rate 50M --window 22:00-06:00",
@@ -304,13 +287,13 @@ final class JobGroup {
         names = "--rate",
         paramLabel = "SIZE",
         converter = SizeConverter.class,
-        description = "moves at most SIZE a second; 0 for as fast as it can")
+        description = "move at most SIZE per second; 0 for no limit")
     @Nullable Long rate;
 
     @Option(
         names = "--window",
         paramLabel = "HH:MM-HH:MM",
-        description = "runs only in these hours of the day, local time; 'always' for any")
+        description = "run only during these hours, in local time; 'always' for no restriction")
     @Nullable String window;
 
     @Override

@@ -68,7 +68,7 @@ final class JobText {
     facts.row("does", job.kind() + " of " + job.subject());
     facts.row("state", state(job));
     facts.row(
-        movesNothing(job) ? "given up" : "moved",
+        movesNothing(job) ? "reclaimed" : "moved",
         session.size(job.doneBytes()) + " of " + size(session, total(job)));
     if (job.state() == JobState.DONE) {
       facts.row("freed", session.size(job.freedBytes()));
@@ -76,9 +76,9 @@ final class JobText {
     facts.row(
         "rate",
         job.bytesPerSecond() == 0
-            ? "as fast as it can"
-            : session.size(job.bytesPerSecond()) + " a second at most");
-    facts.row("may run", job.window() == null ? "always" : job.window().toString());
+            ? "unlimited"
+            : session.size(job.bytesPerSecond()) + " per second");
+    facts.row("window", job.window() == null ? "always" : job.window().toString());
     facts.row("created", session.time(job.created()));
     if (job.started() != null) {
       facts.row("started", session.time(job.started()));

@@ -41,7 +41,7 @@ record LeftBehind(Session session, List<DiskView> disks, Set<String> before) {
             .orElse(Duration.ZERO);
     return least.isZero()
         ? "is lost (--keep-as NAME keeps it)"
-        : "can come back for " + TimeSpan.text(least) + " (--keep-as NAME keeps it for good)";
+        : "is recoverable for " + TimeSpan.text(least) + " (--keep-as NAME keeps it permanently)";
   }
 
   /// How it comes back, after the revert.
@@ -49,7 +49,7 @@ record LeftBehind(Session session, List<DiskView> disks, Set<String> before) {
     return deleted().stream()
         .filter(view -> !before.contains(address(view)))
         .map(view ->
-            "  what it was can come back until %s: varve snapshot undelete %s"
+            "  the previous state is recoverable until %s: varve snapshot undelete %s"
                 .formatted(session.time(view.until()), address(view)))
         .toList();
   }

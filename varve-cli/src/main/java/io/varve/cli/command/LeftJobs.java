@@ -46,8 +46,7 @@ final class LeftJobs {
     }
     if (jobs.stream().anyMatch(job -> needsNextRun(session, job))) {
       lines.add(
-          "  what waits is done by the next 'varve job run', once there is room, or its files are"
-              + " free: the VM has ended, or its disk has another snapshot");
+          "  the next 'varve job run' retries waiting jobs; they need free space, or a VM to stop or take another snapshot");
     }
     return lines;
   }

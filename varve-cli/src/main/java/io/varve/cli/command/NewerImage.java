@@ -36,7 +36,7 @@ final class NewerImage {
     Path newer = ending == null ? null : find(file, overlay, ending);
     return newer == null
         ? ""
-        : "; %s beside it stands on it, and has what was written since"
+        : "; %s in the same directory is an overlay of it and contains newer data"
             .formatted(newer.getFileName());
   }
 

@@ -13,10 +13,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "path",
     description = {
-      "Prints the file that a VM opens as this disk, and nothing else.",
-      "Ask each time that you start a VM: each snapshot and each revert gives the disk another"
-          + " file,",
-      "and the old one is a snapshot from then on. The format is qcow2.",
+      "Prints the path of the qcow2 file that a VM opens for this disk. Query it at every VM", "start: each snapshot and each revert gives the disk a new file, and the old one", "becomes read-only.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -36,7 +33,7 @@ final class PathAction extends Action {
       throw new DamagedException(
           ProblemCode.LAYER_MISSING,
           "disk %s cannot be opened: %s".formatted(view.address(), view.problem()),
-          "See what else is wrong: varve doctor " + view.pool() + ".");
+          "Check the pool: varve doctor " + view.pool() + ".");
     }
     String file = path.toString();
     session.answer(Shapes.shape().with("disk", view.address()).with("file", file), file);

@@ -51,14 +51,14 @@ final class PoolCompaction {
 
   static String words(CompactionPolicy policy) {
     if (policy.isOff()) {
-      return "compacted when asked for";
+      return "compacted on request";
     }
     List<String> words = new ArrayList<>();
     if (policy.softDepth() > 0) {
       words.add("disks of more than %d layers".formatted(policy.softDepth()));
     }
     if (policy.deadPercent() > 0) {
-      words.add("from %d%% of dead data on".formatted(policy.deadPercent()));
+      words.add("at %d%% unreferenced data or more".formatted(policy.deadPercent()));
     }
     return "compacts " + String.join(", and ", words);
   }
@@ -67,18 +67,12 @@ final class PoolCompaction {
   @Command(
       name = "compact",
       description = {
-        "Makes a pool smaller, and its disks shallower, without losing a snapshot. Retired layers"
-            + " are",
-        "merged into the one node that still reads them, clones too; data that nothing reads any"
-            + " more",
-        "is punched out of retired layers that have to stay. Each is a job. Needs no policy"
-            + " ('varve",
-        "pool set').",
+        "Frees space and shortens chains without deleting any snapshot. It merges each retired", "layer that has a single child into that child, including clones. It also punches", "unreferenced data out of retired layers that must remain. Each step is a job. To", "compact automatically, see 'varve pool set'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve pool compact main --dry-run",
-        "  varve pool compact main --background      # leaves it to 'varve job run'",
+        "  varve pool compact main --background      # queue for 'varve job run'",
       })
   static final class Compact extends Action {
     @Parameters(paramLabel = "POOL")
@@ -86,12 +80,12 @@ final class PoolCompaction {
 
     @Option(
         names = {"-n", "--dry-run"},
-        description = "shows what it would move and free, to the byte")
+        description = "show exactly what would be moved and freed, and change nothing")
     boolean dryRun;
 
     @Option(
         names = {"--background", "--no-wait"},
-        description = "returns at once and leaves the work to 'varve job run'")
+        description = "queue the jobs for 'varve job run' and return")
     boolean background;
 
     @Override
@@ -131,7 +125,7 @@ final class PoolCompaction {
       lines.addAll(LeftJobs.lines(session, jobs));
       for (DeepDisk disk : plan.deep()) {
         lines.add(
-            "  %s stays at %s: %s, %s that several read"
+            "  %s stays at %s: %s, %s shared"
                 .formatted(
                     disk.disk(),
                     Count.of(disk.depth(), "layer"),
@@ -174,7 +168,7 @@ final class PoolCompaction {
   static @Nullable String warning(Session session, String pool, int depth) {
     CompactionPolicy policy = session.varve().pools().compaction(pool);
     return policy.isDeep(depth)
-        ? "%d layers, more than the soft depth of %d: delete snapshots that are not needed"
+        ? ("%d layers, more than the limit of %d (--compact-depth): delete snapshots" + " that are not needed")
             .formatted(depth, policy.softDepth())
         : null;
   }

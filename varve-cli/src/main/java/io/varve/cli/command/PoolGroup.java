@@ -28,9 +28,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "pool",
     description = {
-      "Places for disks. Virtual storage is a folder that Varve manages, with a file per layer;",
-      "external storage is a place that Varve is only given (a folder or a block device), with",
-      "one image per disk.",
+      "Manages pools, which hold disks. Virtual storage is a directory that Varve manages,", "with one file per layer. External storage is an existing directory or block device,", "with one image per disk.",
     },
     subcommands = {
       PoolGroup.Create.class,
@@ -54,10 +52,7 @@ final class PoolGroup {
   @Command(
       name = "create",
       description = {
-        "Makes a pool in FOLDER and tries out what its store can do. A virtual pool gets a",
-        "folder 'layers' and a file 'varve-pool.json'; an external place is left as it is.",
-        "The kind decides: virtual storage has storage snapshots and fast clones, external",
-        "storage has compute snapshots, inside the one image.",
+        "Creates a pool in FOLDER and probes the capabilities of its storage. Virtual storage", "supports storage snapshots (external snapshots, in libvirt's terms) and fast clones.", "External storage supports compute snapshots (internal snapshots).", "", "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in FOLDER. External", "storage is not modified.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -68,7 +63,7 @@ final class PoolGroup {
     @Parameters(paramLabel = "NAME", description = "letters, digits, '.', '_' and '-'")
     String name = "";
 
-    @Parameters(paramLabel = "FOLDER", description = "made where missing, for virtual storage")
+    @Parameters(paramLabel = "FOLDER", description = "created if missing, for virtual storage")
     Path folder = Path.of("");
 
     @Option(
@@ -83,12 +78,12 @@ final class PoolGroup {
         paramLabel = "PROFILE",
         defaultValue = "quorum",
         description =
-            "which members count for a majority: quorum (hosts and witnesses) or strict (hosts)")
+            "members that count towards a majority: quorum (hosts and witnesses) or strict (hosts)")
     QuorumProfile profile = QuorumProfile.QUORUM;
 
     @Option(
         names = "--no-extended-l2",
-        description = "new layers get no subclusters: for QEMU older than 5.2")
+        description = "create layers without subclusters, for QEMU older than 5.2")
     boolean plain;
 
     @Override
@@ -101,7 +96,7 @@ final class PoolGroup {
       lines.add("  next: " + next(pool.path()));
       if (kind == PoolKind.VIRTUAL && hasImages(pool.path())) {
         lines.add(
-            "  the images in it stay as they are; one becomes a disk by: varve disk adopt %s/NAME FILE"
+            ("  existing images are not modified; to use one as a disk: varve disk adopt" + " %s/NAME FILE")
                 .formatted(name));
       }
       session.answer(Shapes.pool(pool), lines);
@@ -118,7 +113,7 @@ final class PoolGroup {
     private String next(Path place) {
       return Files.isDirectory(place)
           ? "varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE".formatted(name, name)
-          : "varve disk create %s/NAME 10G --format-device; or where the device holds a qcow2 image: varve disk register %s/NAME %s"
+          : ("varve disk create %s/NAME 10G --format-device; or, if the device contains a" + " qcow2 image: varve disk register %s/NAME %s")
               .formatted(name, name, place);
     }
   }
@@ -127,14 +122,14 @@ final class PoolGroup {
   @Command(
       name = "list",
       aliases = "ls",
-      description = "Lists the pools. Asks no store: see 'varve pool show' for what one can do.",
+      description = "Lists pools. 'varve pool show' also probes the capabilities of a pool.",
       footerHeading = "%nExamples:%n",
       footer = {"  varve pool list", "  varve pool list 'm*'"})
   static final class ListAll extends Action {
     @Parameters(
         arity = "0..1",
         paramLabel = "POOL",
-        description = "only these; * and ? may stand in it")
+        description = "list only these; * and ? are wildcards")
     @Nullable String pool;
 
     @Override
@@ -176,9 +171,7 @@ final class PoolGroup {
   @Command(
       name = "show",
       description = {
-        "Shows a pool, its members, and what its store can do. It tries with a scratch file (which"
-            + " is",
-        "gone afterwards), and tells which verbs the pool has, each refusal with reason and cure.",
+        "Shows a pool, its members and its capabilities. It probes the storage with a temporary", "file, and lists the supported operations, with the reason and the fix for each", "unsupported one.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool show main")
@@ -208,12 +201,7 @@ final class PoolGroup {
   @Command(
       name = "rescan",
       description = {
-        "Reads anew what a pool has, from its files alone. Disks, snapshots and" + " their",
-        "tree come back; nothing is deleted or copied. Name a pool, or the folder of a virtual"
-            + " pool",
-        "that this catalog does not know, or knows under another path. It replaces what the"
-            + " catalog",
-        "said of the pool, and so asks first if the pool has disks.",
+        "Rebuilds the metadata of a pool from its files. Disks, snapshots and their tree are", "recovered; nothing is deleted or copied. Give a pool name, or the directory of a", "virtual pool that is unknown or has moved. It asks for confirmation if the pool has", "disks.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -230,7 +218,7 @@ final class PoolGroup {
       if (!folder) {
         PoolView known = session.varve().pools().show(what);
         String question =
-            "Replaces what the catalog knows of pool %s (%s) by what its files say."
+            "Replaces the metadata of pool %s (%s) with what its files record."
                 .formatted(what, Count.of(known.disks(), "disk"));
         if (known.disks() > 0 && !session.confirmed(question)) {
           return;
@@ -267,10 +255,7 @@ final class PoolGroup {
   @Command(
       name = "collect",
       description = {
-        "Clears away layers that no longer need to be kept. Retired layers that nothing reads go;",
-        "those that only one disk still reads are merged into it. Every delete does this for its",
-        "own disk; this does it for a pool. Deleted snapshots that can come back wait until their",
-        "time is over; with --now they go too.",
+        "Removes layers that are no longer needed. Retired layers that nothing reads are", "deleted, and those that only one disk reads are merged into it. Each delete does this", "for its own disk. Recoverable snapshots are kept until their grace period ends,", "unless --now is given.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool collect main --now")
@@ -278,7 +263,7 @@ final class PoolGroup {
     @Parameters(paramLabel = "POOL")
     String name = "";
 
-    @Option(names = "--now", description = "deleted snapshots that could still come back go too")
+    @Option(names = "--now", description = "also remove deleted snapshots that are still recoverable")
     boolean now;
 
     @Override
@@ -286,7 +271,7 @@ final class PoolGroup {
       CollectOutcome done = session.varve().pools().collect(name, now);
       List<String> lines = new ArrayList<>();
       lines.add(
-          "pool %s: %s gone, %s, %s moved; %d kept"
+          "pool %s: %s removed, %s, %s moved; %d kept"
               .formatted(
                   name,
                   Count.of(done.removed(), "retired layer"),
@@ -311,8 +296,7 @@ final class PoolGroup {
   @Command(
       name = "forget",
       description = {
-        "Takes a pool out of the catalog. Every file stays: 'varve pool rescan FOLDER' brings",
-        "a virtual pool back.",
+        "Removes a pool from the catalog and keeps its files. 'varve pool rescan FOLDER' adds a", "virtual pool again.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool forget old --with-disks")
@@ -320,12 +304,12 @@ final class PoolGroup {
     @Parameters(paramLabel = "POOL")
     String name = "";
 
-    @Option(names = "--with-disks", description = "also if it has disks")
+    @Option(names = "--with-disks", description = "even if it has disks")
     boolean withDisks;
 
     @Override
     void run(Session session) throws Exception {
-      if (session.confirmed("Forgets pool %s. Its files stay.".formatted(name))) {
+      if (session.confirmed("Removes pool %s from the catalog. Its files are kept.".formatted(name))) {
         session.varve().pools().forget(name, withDisks);
         session.answer(Shapes.shape().with("forgotten", name), "pool " + name + ": forgotten");
       }

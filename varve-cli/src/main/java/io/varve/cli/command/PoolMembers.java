@@ -28,7 +28,7 @@ final class PoolMembers {
       lines.add("pool %s: %s".formatted(pool, PoolText.members(after)));
       if (after.hosts().size() == 1) {
         lines.add(
-            "  one host is recorded; if others share the pool, record each of them, this one too");
+            "  one host is recorded; if the pool is shared, record every host, including this one");
       }
       lines.addAll(PoolText.verbs(session, after));
       session.answer(Shapes.pool(after), lines);
@@ -39,10 +39,7 @@ final class PoolMembers {
   @Command(
       name = "add-host",
       description = {
-        "Records a host that shares the pool; record every one, this host too. With two hosts and"
-            + " no",
-        "witness there is no quorum for shared metadata, and storage snapshots and fast clones are",
-        "refused.",
+        "Records a host that shares the pool. Record every host, including this one. Two hosts", "without a witness have no quorum for shared metadata, so storage snapshots and fast", "clones are refused.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool add-host main host-2")
@@ -59,7 +56,7 @@ final class PoolMembers {
   /// Removes a host.
   @Command(
       name = "remove-host",
-      description = "Takes a host out of the pool's members.",
+      description = "Removes a host from the pool's members.",
       footerHeading = "%nExample:%n",
       footer = "  varve pool remove-host main host-2")
   static final class RemoveHost extends Change {
@@ -76,9 +73,7 @@ final class PoolMembers {
   @Command(
       name = "add-witness",
       description = {
-        "Records a witness of the pool. It holds no disks and votes with the hosts, so that two"
-            + " hosts",
-        "and a witness have a quorum. Under the profile 'strict' it does not count.",
+        "Records a witness of the pool. A witness holds no disks but counts towards a majority,", "so two hosts and a witness have a quorum. It does not count under the profile", "'strict'.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool add-witness main witness-1")
@@ -95,7 +90,7 @@ final class PoolMembers {
   /// Removes a witness.
   @Command(
       name = "remove-witness",
-      description = "Takes a witness out of the pool's members.",
+      description = "Removes a witness from the pool's members.",
       footerHeading = "%nExample:%n",
       footer = "  varve pool remove-witness main witness-1")
   static final class RemoveWitness extends Change {
@@ -112,8 +107,7 @@ final class PoolMembers {
   @Command(
       name = "set-profile",
       description =
-          "Sets which members count for a majority: quorum (hosts and witnesses) or strict"
-              + " (hosts).",
+          "Sets which members count towards a majority: quorum (hosts and witnesses) or strict (hosts).",
       footerHeading = "%nExample:%n",
       footer = "  varve pool set-profile main strict")
   static final class SetProfile extends Change {

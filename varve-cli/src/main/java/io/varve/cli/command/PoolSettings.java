@@ -18,17 +18,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "set",
     description = {
-      "Sets what a pool does by itself. --undelete-for gives each snapshot and each disk that is",
-      "deleted from now on a time in which it can come back ('varve snapshot undelete', 'varve",
-      "disk undelete'); its space is given back after that, by the next delete, 'varve job run' or",
-      "'varve pool collect'. Without it the space comes back at once. --compact-depth and"
-          + " --compact-dead let the pool be compacted",
-      "whenever jobs are run in it ('varve pool compact'); no snapshot is lost by that.",
-      "--extended-l2 says whether new layers have subclusters, with which a first write after a",
-      "snapshot copies nothing around it; QEMU older than 5.2 does not open them.",
-      "--reserve is the room that copies and merges leave to the VMs in the store: 5%% of it and no"
-          + " more than 1 GiB,",
-      "unless it is set. VARVE_RESERVE before a command counts more.",
+      "Changes the settings of a pool.", "", "--undelete-for sets a grace period for snapshots and disks deleted from now on ('varve", "snapshot undelete', 'varve disk undelete'). After it, their space is freed by the", "next delete, 'varve job run' or 'varve pool collect'. By default, space is freed at", "once.", "", "--compact-depth and --compact-dead compact the pool whenever its jobs run ('varve pool", "compact'). Compaction never deletes a snapshot.", "", "With subclusters (--extended-l2), the first write after a snapshot does not copy the", "rest of its cluster. They require QEMU 5.2 or newer.", "", "--reserve is the free space that imports and merges leave untouched (default: 5%% of", "the file system, at most 1 GiB). VARVE_RESERVE overrides it.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -53,26 +43,26 @@ final class PoolSettings extends Action {
       names = "--compact-depth",
       paramLabel = "N|off",
       description =
-          "beneath disks of more layers, retired ones are merged into the clone that reads them")
+          "merge retired layers into clones that have more layers than this")
   @Nullable String depth;
 
   @Option(
       names = "--compact-dead",
       paramLabel = "PERCENT|off",
       description =
-          "from this share of data in frozen layers on that nothing reads, it is given back")
+          "reclaim unreferenced data once it reaches this share of the frozen layers")
   @Nullable String dead;
 
   @Option(
       names = "--extended-l2",
       paramLabel = "on|off",
-      description = "whether new layers have subclusters; those that are there stay as they are")
+      description = "whether new layers have subclusters; existing layers do not change")
   @Nullable Switch extendedL2;
 
   @Option(
       names = "--reserve",
       paramLabel = "SIZE|PERCENT",
-      description = "room that copies and merges leave to VMs: 20G, 3%% or usual")
+      description = "free space that imports and merges leave untouched: 20G, 3%% or usual")
   @Nullable String reserve;
 
   /// How a setting is turned.
@@ -88,7 +78,7 @@ final class PoolSettings extends Action {
         && dead == null
         && extendedL2 == null
         && reserve == null) {
-      throw new UsageException("nothing is to be set", "say what, for example --undelete-for 24h");
+      throw new UsageException("nothing to set", "give a setting, for example --undelete-for 24h");
     }
     Pools pools = session.varve().pools();
     if (extendedL2 != null) {
@@ -105,7 +95,7 @@ final class PoolSettings extends Action {
     String text = "pool %s: %s; %s".formatted(pool, undelete(after), PoolCompaction.words(policy));
     if (after.kind() == PoolKind.VIRTUAL) {
       text += "; new layers have " + (after.extendedL2() ? "subclusters" : "no subclusters");
-      text += "; kept for VMs: " + ReserveText.of(pools.reserve(pool), session);
+      text += "; reserve: " + ReserveText.of(pools.reserve(pool), session);
     }
     session.answer(Shapes.pool(after), text);
   }
@@ -115,13 +105,13 @@ final class PoolSettings extends Action {
       return ReserveText.parse(text);
     } catch (IllegalArgumentException _) {
       throw new UsageException(
-          "--reserve: '" + text + "' is no room to keep for VMs", "write 20G, usual, or 3%");
+          "--reserve: '" + text + "' is not a valid reserve", "use 20G, usual, or 3%");
     }
   }
 
   static String undelete(PoolView pool) {
     return pool.undeleteFor().isZero()
-        ? "what is deleted gives its space back at once"
-        : "deleted snapshots and disks can come back for " + TimeSpan.text(pool.undeleteFor());
+        ? "deletes free their space at once"
+        : "deleted snapshots and disks are recoverable for " + TimeSpan.text(pool.undeleteFor());
   }
 }

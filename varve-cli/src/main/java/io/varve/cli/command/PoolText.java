@@ -40,18 +40,18 @@ final class PoolText {
     StoreView store = pool.store();
     if (store != null) {
       facts.row(
-          "store",
+          "storage",
           store.totalBytes() == 0
-              ? store.fileSystem() + ", which does not tell its size"
+              ? store.fileSystem() + ", size unknown"
               : "%s, %s free of %s"
                   .formatted(
                       store.fileSystem(),
                       session.size(store.freeBytes()),
                       session.size(store.totalBytes())));
-      facts.row("store can", abilities(store));
+      facts.row("features", abilities(store));
     }
     facts.row(
-        "kept free", ReserveText.of(reserve, session) + ": copies and merges leave it to VMs");
+        "reserve", ReserveText.of(reserve, session) + ": imports and merges leave it untouched");
     if (pool.problem() != null) {
       facts.row("problem", pool.problem());
     }
@@ -67,10 +67,10 @@ final class PoolText {
   /// @param states bytes of the states of VMs
   static List<String> space(Session session, PoolSpace space, long states) {
     Table facts = new Table(Column.left(""), Column.left(""));
-    facts.row("guests see", session.size(space.virtualBytes()) + " in all disks");
+    facts.row("virtual size", session.size(space.virtualBytes()) + " in all disks");
     facts.row(
         "data",
-        "%s: %s read by several, %s by none any more"
+        "%s: %s shared, %s unreferenced"
             .formatted(
                 session.size(space.dataBytes()),
                 session.size(space.sharedBytes()),
@@ -78,12 +78,12 @@ final class PoolText {
     if (space.waitingBytes() > 0) {
       facts.row(
           "waiting",
-          "%s of deleted snapshots and disks that can come back; now: varve pool collect %s --now"
+          "%s of recoverable snapshots and disks; to free it now: varve pool collect %s --now"
               .formatted(session.size(space.waitingBytes()), space.pool()));
     }
     facts.row("index", session.size(space.indexBytes()));
     if (states > 0) {
-      facts.row("VM states", session.size(states) + " of memory, firmware variables and notes");
+      facts.row("VM states", session.size(states) + " of memory, firmware variables and metadata");
     }
     if (space.unread() > 0) {
       facts.row("not counted", Count.of(space.unread(), "layer") + " that cannot be read");
@@ -107,7 +107,7 @@ final class PoolText {
 
   /// The hosts that share the pool, and those that count.
   static String members(PoolView pool) {
-    String hosts = pool.hosts().isEmpty() ? "this host alone" : "hosts " + names(pool.hosts());
+    String hosts = pool.hosts().isEmpty() ? "this host only" : "hosts " + names(pool.hosts());
     String witnesses =
         pool.witnesses().isEmpty() ? "no witness" : "witness " + names(pool.witnesses());
     return "%s; %s; profile %s".formatted(hosts, witnesses, Shapes.word(pool.profile()));
@@ -127,7 +127,7 @@ final class PoolText {
       }
       verbs.row(verb.words(), (verdict.allowed() ? "yes: " : "no: ") + verdict.reason());
       if (!verdict.allowed() && !verdict.cure().isEmpty()) {
-        verbs.row("", "cure: " + CureText.of(verdict.cure()));
+        verbs.row("", "fix: " + CureText.of(verdict.cure()));
       }
     }
     return session.table(verbs, "  ");

@@ -87,7 +87,7 @@ final class PreviewText {
       lines.add("  %s of it inside the image".formatted(session.size(preview.freedInFileBytes())));
     }
     if (!preview.dependents().isEmpty()) {
-      lines.add("  stays as it is: " + Words.names(preview.dependents()));
+      lines.add("  not affected: " + Words.names(preview.dependents()));
     }
     preview.notes().forEach(note -> lines.add("  " + note));
     return lines;
@@ -96,8 +96,8 @@ final class PreviewText {
   private static String line(Session session, Step step) {
     String layers = Words.names(step.layers());
     return switch (step.action()) {
-      case REMOVE -> "%s: its file goes, %s".formatted(layers, session.size(step.freedBytes()));
-      case KEEP -> "%s: its name goes; its file stays for those that read it".formatted(layers);
+      case REMOVE -> "%s: its file is deleted, %s".formatted(layers, session.size(step.freedBytes()));
+      case KEEP -> "%s: deleted; its file is kept for the layers that depend on it".formatted(layers);
       case MERGE ->
           "%s: merged %s %s, %s moved, %s"
               .formatted(

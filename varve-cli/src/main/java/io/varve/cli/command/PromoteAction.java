@@ -13,12 +13,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "promote",
     description = {
-      "Makes a fast clone the owner of the snapshots that it stands on. The disk that it was made",
-      "from stands on them as a clone then, so that it can be deleted and the clone takes its",
-      "place. No data moves, nothing reads differently, and both disks may be in use. To swap",
-      "back, promote the other one.",
+      "Makes a fast clone the owner of the snapshots that it is backed by. The original disk", "becomes a clone, and can then be deleted. No data is moved or changed, and both disks", "may be in use. To undo it, promote the other disk.",
     },
-    footerHeading = "%nExample: an upgrade is tried in a clone, and kept:%n",
+    footerHeading = "%nExample: test an upgrade in a clone, then keep it:%n",
     footer = {
       "  varve clone fast shop@before trial",
       "  varve clone promote trial",
@@ -34,11 +31,11 @@ final class PromoteAction extends Action {
     String clone = done.disk().address();
     List<String> lines = new ArrayList<>();
     lines.add(
-        "disk %s: owns %s of %s now%s"
+        "disk %s: now owns %s of %s%s"
             .formatted(
                 clone,
                 done.snapshots().isEmpty()
-                    ? "the layers beneath it"
+                    ? "the backing layers"
                     : Count.of(done.snapshots().size(), "snapshot"),
                 done.from(),
                 done.snapshots().isEmpty() ? "" : ": @" + String.join(", @", done.snapshots())));

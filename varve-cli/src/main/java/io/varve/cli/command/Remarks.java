@@ -28,13 +28,13 @@ final class Remarks {
     @Option(
         names = "--expires",
         paramLabel = "TIME",
-        description = "upkeep deletes it after that: 72h, 30d, 2026-12-31")
+        description = "let upkeep delete it after this time: 72h, 30d, 2026-12-31")
     @Nullable String expires;
 
     @Option(
         names = {"--description", "-m"},
         paramLabel = "TEXT",
-        description = "one line for people")
+        description = "a one-line description")
     @Nullable String text;
 
     boolean isNone() {
@@ -58,7 +58,7 @@ final class Remarks {
     void check(Session session) {
       Instant when = when(session);
       if (when != null && !when.isAfter(session.terminal().clock().instant())) {
-        throw new UsageException("'%s' is over already".formatted(expires), "name a later time");
+        throw new UsageException("'%s' is in the past".formatted(expires), "give a later time");
       }
       Names.checkText("description", text == null ? "" : text);
     }
@@ -115,8 +115,7 @@ final class Remarks {
   @Command(
       name = "set",
       description = {
-        "Describes a snapshot, or lets it expire: the first 'varve upkeep' after that time deletes",
-        "it, unless it is held or has clones.",
+        "Sets the description or the expiry time of a snapshot. The first 'varve upkeep' after", "that time deletes the snapshot, unless it is held or has clones.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -135,7 +134,7 @@ final class Remarks {
     @Override
     void run(Session session) {
       if (given.isNone()) {
-        throw new UsageException("nothing is to be set", "give --description or --expires");
+        throw new UsageException("nothing to set", "give --description or --expires");
       }
       given.check(session);
       DiskAddress address = SnapshotGroup.address(snapshot, name);

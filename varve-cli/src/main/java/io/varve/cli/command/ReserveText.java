@@ -23,11 +23,11 @@ final class ReserveText {
   /// For a table.
   static String of(StoreReserve reserve, Session session) {
     if (reserve.mostBytes() == Long.MAX_VALUE) {
-      return reserve.percent() + "% of the store";
+      return reserve.percent() + "% of the file system";
     }
     return reserve.percent() == 100
         ? session.size(reserve.mostBytes())
-        : "%d%% of the store, at most %s"
+        : "%d%% of the file system, at most %s"
             .formatted(reserve.percent(), session.size(reserve.mostBytes()));
   }
 }

@@ -12,7 +12,7 @@ final class Sectors {
   /// The size of the smallest disk that holds `bytes`.
   static long roundUp(long bytes) {
     if (bytes > Long.MAX_VALUE - SECTOR) {
-      throw new UsageException("a disk of that size cannot be", "choose less than 8 EiB");
+      throw new UsageException("the disk size is too large", "choose less than 8 EiB");
     }
     return (bytes + SECTOR - 1) / SECTOR * SECTOR;
   }

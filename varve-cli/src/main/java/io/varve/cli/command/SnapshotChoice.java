@@ -23,13 +23,13 @@ final class SnapshotChoice {
   @Option(
       names = "--older-than",
       paramLabel = "TIME",
-      description = "only those taken before: 30d, 2w, 2026-11-30")
+      description = "only snapshots taken before: 30d, 2w, 2026-11-30")
   @Nullable String olderThan;
 
   @Option(
       names = {"--keep", "--keep-last", "--all-but"},
       paramLabel = "N|24h,7d",
-      description = "leaves each disk the last N, or the newest of so many hours, days, weeks")
+      description = "keep the last N of each disk, or the newest of this many hours, days or weeks")
   @Nullable String keep;
 
   private int left;
@@ -73,7 +73,7 @@ final class SnapshotChoice {
     left = needed.size();
     if (!needed.isEmpty()) {
       session.note(
-          "varve: left out, because they are held or have clones: "
+          "varve: skipped because they are held or have clones: "
               + needed.stream()
                   .limit(NAMED)
                   .map(FoundSnapshot::full)
@@ -98,6 +98,6 @@ final class SnapshotChoice {
   }
 
   String none() {
-    return left == 0 ? "no snapshot is like that" : "no other snapshot is like that";
+    return left == 0 ? "no snapshot matches" : "no other snapshot matches";
   }
 }

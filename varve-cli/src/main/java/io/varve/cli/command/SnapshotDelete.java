@@ -20,20 +20,7 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     aliases = "rm",
     description = {
-      "Deletes snapshots; always accepted. The names go at once. If nothing stands on a",
-      "snapshot, its file goes with it. If one layer does, a job makes the two one, in the",
-      "direction that moves fewer bytes, while the disk stays in use; where only the end of a",
-      "running VM makes that possible, the job waits for it. Several snapshots in a row are",
-      "moved as one. If several layers stand on it, the file goes when the last but one of them",
-      "is gone. The job is run at once unless --background leaves it to 'varve job run'.",
-      "--dry-run tells what would be freed and moved, to the byte, and what stands on it. A",
-      "compute snapshot frees its clusters inside the image and punches them out where the",
-      "store can. With --grace, or where the pool says so, a storage snapshot can come back for",
-      "a time ('varve snapshot undelete'), and keeps its space for so long. --older-than and"
-          + " --keep",
-      "choose among many; what is held or has clones is left out then.",
-      "An image outside of the pool that stands on a snapshot is not known, and is lost with it:",
-      "'varve snapshot hold' keeps the snapshot.",
+      "Deletes snapshots, in any order. The names disappear at once. --dry-run shows exactly", "what would be freed and moved.", "", "A storage snapshot without children is removed with its file. With one child, a job", "merges the two layers in the direction that moves less data; if a running VM prevents", "that, the job waits. With several children, the file is kept until only one remains.", "A compute snapshot frees its clusters inside the image, and punches holes if the", "storage supports it.", "", "With --grace, or the pool's --undelete-for setting, a storage snapshot can be", "recovered for a time ('varve snapshot undelete') and uses its space until then.", "--older-than and --keep select several snapshots, and skip those that are held or", "have clones.", "", "Varve does not know about overlays outside the pool, and deleting their backing", "snapshot breaks them. Protect it with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -118,7 +105,7 @@ final class SnapshotDelete extends Action {
                 : "the snapshots " + Words.names(names),
             readers == 0
                 ? ""
-                : " What stands on it stays as it is (%s).".formatted(Count.of(readers, "node")),
+                : " Its dependents are not affected (%s).".formatted(Count.of(readers, "node")),
             PreviewText.notes(previews));
   }
 

@@ -26,9 +26,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "find",
     description = {
-      "Lists the snapshots of all disks and VMs in one table, the oldest first: for finding those",
-      "that were forgotten. ONLY HERE is data that nothing else reads. WHAT is POOL, DISK, VM or a",
-      "pattern, such as 'main/*@before-*'.",
+      "Lists the snapshots of all disks and VMs in one table, oldest first. Use it to find", "forgotten snapshots. EXCLUSIVE is data that nothing else reads. WHAT is a pool, a", "disk, a VM, or a pattern such as 'main/*@before-*'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -49,7 +47,7 @@ final class SnapshotFind extends Action {
   @Option(names = "--by", paramLabel = "ORDER", description = "age (default), space or name")
   Order by = Order.AGE;
 
-  @Option(names = "--by-hand", description = "leaves out those that a schedule took")
+  @Option(names = "--by-hand", description = "omit scheduled snapshots")
   boolean byHand;
 
   /// What comes first.
@@ -147,7 +145,7 @@ Accounts.warn(session, "pool " + pool, e);
             Column.left("SNAPSHOT"),
             Column.left("TAKEN"),
             Column.right("AGE"),
-            Column.right("ONLY HERE"),
+            Column.right("EXCLUSIVE"),
             Column.left("REMARK"));
     Instant now = session.terminal().clock().instant();
     for (Row row : rows) {
@@ -161,12 +159,12 @@ Accounts.warn(session, "pool " + pool, e);
     session.answer(
         Shapes.list("snapshots", rows.stream().map(SnapshotFind::shape).toList()),
         table,
-        "no such snapshots");
+        "no matching snapshots");
     if (!session.script() && rows.size() > 1) {
       long held = rows.stream().mapToLong(row -> row.held == null ? 0 : row.held).sum();
       session.also(
           List.of(
-              "%s; %s of data only in one of them"
+              "%s; %s of exclusive data"
                   .formatted(Count.of(rows.size(), "snapshot"), session.size(held))));
     }
   }

@@ -35,9 +35,7 @@ import picocli.CommandLine.Parameters;
     name = "snapshot",
     aliases = "snap",
     description = {
-      "States of a disk, kept by name. DISK@NAME is a state to come back to, or to make clones"
-          + " from.",
-      "It is not a backup: it lies beside the disk and goes with it.",
+      "Manages snapshots of single disks. DISK@NAME is a saved state that you can revert to", "or clone. It is not a backup: it is stored with the disk and is lost with it.",
     },
     subcommands = {
       SnapshotGroup.Create.class,
@@ -64,7 +62,7 @@ final class SnapshotGroup {
     }
     if (first.contains("@")) {
       throw new UsageException(
-          "'%s' and '%s' both name a snapshot".formatted(first, second), "write DISK@NAME once");
+          "'%s' and '%s' both name a snapshot".formatted(first, second), "give DISK@NAME once");
     }
     return DiskAddress.parseDisk(first).at(second);
   }
@@ -74,16 +72,7 @@ final class SnapshotGroup {
       name = "create",
       aliases = "take",
       description = {
-        "Keeps what the disk is now under a name. Takes the same moment for a disk of any size",
-        "and copies no data. On virtual storage the layer is frozen and later writes go to a new",
-        "file (redirect on write); on external storage the snapshot lies inside the one image"
-            + " (copy",
-        "on write). The first change of a block that a snapshot holds costs more I/O than before,",
-        "new data does not: see 'varve io DISK --probe'. It is a state, not a backup.",
-        "",
-        "A VM may run on the disk, on virtual storage, if Varve can reach it ('varve vm add'). Any",
-        "other program that has it open must end first. 'varve vm snapshot' takes all disks at"
-            + " once.",
+        "Takes a snapshot of a disk. It copies no data. On virtual storage, the active layer is", "frozen and later writes go to a new file (redirect-on-write). On external storage,", "the snapshot is stored inside the image (copy-on-write). 'varve io DISK --probe'", "measures the cost of later writes.", "", "A VM may be running on the disk if Varve can reach it ('varve vm add'). Any other", "program must close the disk first. 'varve vm snapshot' takes all disks of a VM", "atomically.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -102,7 +91,7 @@ final class SnapshotGroup {
         names = "--kind",
         paramLabel = "KIND",
         defaultValue = "auto",
-        description = "auto (what the pool is for), storage or compute (default: auto)")
+        description = "auto (chosen by the pool), storage or compute (default: auto)")
     SnapshotKindChoice kind = SnapshotKindChoice.AUTO;
 
     @Mixin Remarks.Given remark = new Remarks.Given();
@@ -145,16 +134,7 @@ final class SnapshotGroup {
       name = "list",
       aliases = {"ls", "tree"},
       description = {
-        "Shows the tree of snapshots of a disk, or of all disks that have some. What was taken on",
-        "what, where the disk stands now, which clones hang off it, what each layer takes: DATA is",
-        "guest data that the layer itself holds, INDEX the tables that say where it lies, ON HOST",
-        "what it takes in the store (of a compute snapshot, which shares its file: what only it",
-        "holds). With --space: ONLY HERE the data that nothing else reads, in whichever layer it"
-            + " lies, IF DELETED",
-        "what the store gets back when that node alone is deleted. With -H one line per node:"
-            + " disk,",
-        "name, parent, kind, role, time, data, index, host, referenced, exclusive, freed if"
-            + " deleted.",
+        "Shows the snapshot tree of a disk, or of all disks that have snapshots. The tree", "includes clones and the current position of the disk.", "", "DATA is the guest data in the layer, INDEX the size of its tables, and ON HOST the", "space that it uses (for a compute snapshot, the space that only it uses). With", "--space, EXCLUSIVE is the data that nothing else reads, and IF DELETED the space", "freed by deleting only that node.", "", "-H prints one line per node: disk, name, parent, kind, role, time, data, index, host,", "referenced, exclusive, freed if deleted.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -166,18 +146,18 @@ final class SnapshotGroup {
     @Parameters(
         arity = "0..1",
         paramLabel = "POOL|DISK",
-        description = "only theirs; a pattern with * and ? can name several")
+        description = "list only the snapshots of these; * and ? are wildcards")
     @Nullable String disk;
 
     @Option(
         names = "--space",
-        description = "shows also what only each node holds, and what deleting it gives back")
+        description = "also show exclusive data, and the space that each delete would free")
     boolean space;
 
-    @Option(names = "--deleted", description = "lists deleted snapshots that can come back instead")
+    @Option(names = "--deleted", description = "list recoverable deleted snapshots instead")
     boolean deleted;
 
-    @Option(names = "--all-clones", description = "names every clone, not only how many there are")
+    @Option(names = "--all-clones", description = "list every clone instead of their number")
     boolean allClones;
 
     /// Null where a pool has the name, and no disk.
@@ -239,8 +219,7 @@ final class SnapshotGroup {
   @Command(
       name = "show",
       description = {
-        "Shows the kind, time, file, space and readers of a snapshot: what it reads, what of that",
-        "nothing else does, with whom it shares the rest, and what its delete would give back.",
+        "Shows the details of a snapshot. They include its kind, time, file, dependents, shared", "and exclusive data, and the space that deleting it would free.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot show shop@clean")
@@ -282,7 +261,7 @@ final class SnapshotGroup {
         facts.row("state", VmText.state(state));
       }
       facts.row(
-          "taken on",
+          "parent",
           !view.parentKnown() ? "not recorded" : view.parent() == null ? "-" : view.parent());
       facts.row("size", view.size() < 0 ? "-" : session.size(view.size()));
       facts.row("file", view.file());
@@ -318,10 +297,7 @@ final class SnapshotGroup {
       name = "revert",
       aliases = "rollback",
       description = {
-        "Makes the disk what it was at the snapshot. Every other snapshot stays, also newer ones.",
-        "What was written since the last snapshot is lost, unless --keep-as names a snapshot to",
-        "keep it in, or the pool keeps what is deleted for a time (varve pool set). Stop the VM"
-            + " first: its memory does not know that its disk has changed.",
+        "Reverts a disk to a snapshot. All other snapshots are kept, including newer ones.", "Changes since the last snapshot are lost, unless --keep-as saves them or the pool has", "a grace period ('varve pool set').", "", "Stop the VM first, or use 'varve vm revert'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -338,7 +314,7 @@ final class SnapshotGroup {
     @Option(
         names = "--keep-as",
         paramLabel = "NAME",
-        description = "takes a snapshot of that name first, so that nothing is lost")
+        description = "first save the current state as a snapshot with this name")
     @Nullable String keepAs;
 
     @Option(
@@ -365,10 +341,10 @@ final class SnapshotGroup {
       DiskView after = session.varve().snapshots().revert(address, keepAs);
       List<String> lines = new ArrayList<>();
       if (keepAs != null) {
-        lines.add("%s@%s: kept what the disk was".formatted(after.address(), keepAs));
+        lines.add("%s@%s: saved the previous state".formatted(after.address(), keepAs));
       }
       lines.add(
-          "%s: back to @%s in %s"
+          "%s: reverted to @%s in %s"
               .formatted(after.address(), address.snapshot(), Elapsed.human(Elapsed.since(start))));
       lines.addAll(NewFile.lines(after));
       if (target.kind() == SnapshotKind.STORAGE) {
@@ -386,7 +362,7 @@ final class SnapshotGroup {
           .formatted(
               disk.address(),
               to,
-              disk.parent() == null ? "it was made" : "@" + disk.parent(),
+              disk.parent() == null ? "it was created" : "@" + disk.parent(),
               left.fate());
     }
   }

@@ -42,10 +42,7 @@ final class SnapshotLabels {
   @Command(
       name = "hold",
       description = {
-        "Keeps a storage snapshot from being deleted, by itself or with its disk. The refusal",
-        "names the holder and the reason. The mark is in the snapshot's file too, so that a rescan",
-        "of the pool does not forget it. It can be read, cloned, renamed and reverted to as"
-            + " before.",
+        "Protects a storage snapshot from deletion, also together with its disk. A refused", "delete names the holder and the reason. The hold survives a rescan of the pool. The", "snapshot can still be read, cloned, renamed and reverted to.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -59,7 +56,7 @@ final class SnapshotLabels {
     @Parameters(index = "1", arity = "0..1", hidden = true)
     @Nullable String name;
 
-    @Option(names = "--reason", paramLabel = "TEXT", description = "one line for people")
+    @Option(names = "--reason", paramLabel = "TEXT", description = "a one-line reason")
     String reason = "";
 
     @Option(
@@ -83,7 +80,7 @@ final class SnapshotLabels {
   /// Releases a snapshot.
   @Command(
       name = "release",
-      description = "Ends the hold on a snapshot, of any holder. It can be deleted again.",
+      description = "Releases the hold on a snapshot, whoever placed it.",
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot release shop@quarter")
   static final class Release extends Action {
@@ -108,9 +105,7 @@ final class SnapshotLabels {
       name = "rename",
       aliases = "mv",
       description = {
-        "Gives a storage snapshot another name. What stands on it, clones among it, stays as it"
-            + " is;",
-        "so does a hold. The disk may be in use.",
+        "Renames a storage snapshot. Its children, clones and hold are not affected. The disk", "may be in use.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot rename shop@tuesday before-upgrade")
@@ -118,7 +113,7 @@ final class SnapshotLabels {
     @Parameters(index = "0", paramLabel = "DISK@NAME")
     String snapshot = "";
 
-    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "without the disk")
+    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "the new name, without the disk")
     String newName = "";
 
     @Override

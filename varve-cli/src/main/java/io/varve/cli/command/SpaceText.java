@@ -18,12 +18,12 @@ final class SpaceText {
   }
 
   static String freed(Session session, long bytes) {
-    return bytes < 0 ? session.size(-bytes) + " more taken" : session.size(bytes) + " freed";
+    return bytes < 0 ? session.size(-bytes) + " more used" : session.size(bytes) + " freed";
   }
 
   static String back(Session session, long bytes) {
     return bytes < 0
-        ? session.size(-bytes) + " more taken from the store"
-        : session.size(bytes) + " back to the store";
+        ? session.size(-bytes) + " more used on the file system"
+        : session.size(bytes) + " returned to the file system";
   }
 }

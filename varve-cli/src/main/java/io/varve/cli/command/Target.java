@@ -39,12 +39,12 @@ record Target(String pool, String name) {
     }
     if (pools.isEmpty()) {
       throw new UsageException(
-          "there is no pool yet to put '%s' into".formatted(text),
-          "make one first: varve pool create main FOLDER");
+          "there is no pool for '%s'".formatted(text),
+          "create one first: varve pool create main FOLDER");
     }
     String names = pools.stream().map(PoolView::name).collect(Collectors.joining(", "));
     throw new UsageException(
-        "'%s' names no pool, and there is more than one: %s".formatted(text, names),
-        "write POOL/NAME, such as %s/%s".formatted(pools.getFirst().name(), address.disk()));
+        "'%s' does not specify a pool, and there are several: %s".formatted(text, names),
+        "use POOL/NAME, such as %s/%s".formatted(pools.getFirst().name(), address.disk()));
   }
 }

@@ -66,7 +66,7 @@ final class TreeText {
                 Column.right("INDEX"),
                 Column.right("ON HOST")));
     if (accounts != Accounts.NONE) {
-      columns.add(Column.right("ONLY HERE"));
+      columns.add(Column.right("EXCLUSIVE"));
       columns.add(Column.right("IF DELETED"));
     }
     Table table = new Table(columns.toArray(Column[]::new)).spare("KIND", "INDEX", "ON HOST");
@@ -162,7 +162,7 @@ final class TreeText {
               + "@"
               + node.name();
       case RETIRED -> "(deleted, still read by %d)".formatted(node.children());
-      case DELETED -> "(deleted, can come back)";
+      case DELETED -> "(deleted, recoverable)";
       case ACTIVE ->
           node.youAreHere()
               ? (session.unicode() ? "● " : "* ")

@@ -16,10 +16,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "undelete",
     description = {
-      "Brings a deleted storage snapshot back, with all that it held. That can be done where the",
-      "delete gave it time (--grace), or the pool gives it to all ('varve pool set'). 'varve",
-      "snapshot list --deleted' shows which can come back, and until when. Of several that had",
-      "the name, the one with the most time left comes back.",
+      "Recovers a deleted storage snapshot. This requires a grace period, from --grace or", "from the pool's --undelete-for setting.", "", "'varve snapshot list --deleted' shows recoverable snapshots. If several had the name,", "the one with the most time left is recovered.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -34,7 +31,7 @@ final class UndeleteAction extends Action {
   @Parameters(index = "1", arity = "0..1", hidden = true)
   @Nullable String name;
 
-  @Option(names = "--as", paramLabel = "NEW-NAME", description = "where the old name is taken")
+  @Option(names = "--as", paramLabel = "NEW-NAME", description = "a new name, if the old one is taken")
   @Nullable String newName;
 
   @Override
@@ -43,7 +40,7 @@ final class UndeleteAction extends Action {
     SnapshotView view = session.varve().snapshots().undelete(address, newName);
     session.answer(
         Shapes.snapshot(view),
-        "%s@%s: is back%s"
+        "%s@%s: recovered%s"
             .formatted(view.disk(), view.name(), newName == null ? "" : ", was " + address));
   }
 
@@ -54,7 +51,7 @@ final class UndeleteAction extends Action {
         new Table(
             Column.left("DELETED"),
             Column.left("TAKEN"),
-            Column.left("CAN COME BACK UNTIL"),
+            Column.left("RECOVERABLE UNTIL"),
             Column.right("ON HOST"));
     for (DeletedView view : deleted) {
       table.row(
@@ -66,8 +63,7 @@ final class UndeleteAction extends Action {
     session.answer(
         Shapes.list("deleted", deleted.stream().map(UndeleteAction::shape).toList()),
         table,
-        "no deleted snapshot can come back; for those to come: varve pool set POOL --undelete-for"
-            + " 7d");
+        "no recoverable snapshots; to keep future deletes: varve pool set POOL --undelete-for 7d");
   }
 
   private static Shapes.Shape shape(DeletedView view) {

@@ -9,7 +9,7 @@ import picocli.CommandLine.Command;
 /// What runs here.
 @Command(
     name = "version",
-    description = "Prints the versions of Varve, of Java and of the system.",
+    description = "Prints the versions of Varve, Java and the operating system.",
     footerHeading = "%nExample:%n",
     footer = "  varve version")
 final class VersionAction extends Action {
@@ -34,7 +34,7 @@ final class VersionAction extends Action {
   /// The launcher reads it from a file that the build writes; classes in a folder have none.
   private static String version() {
     String version = System.getProperty("varve.version", "");
-    return version.isEmpty() ? "from a source folder" : version;
+    return version.isEmpty() ? "from a source checkout" : version;
   }
 
   /// Where a checkout was built: its commit, with a + where files differed from it.

@@ -16,10 +16,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "where",
     description = {
-      "Shows where bytes of a disk lie on the host. Which layer holds them, at which place in its",
-      "file, and whether they are data, zero or nothing; also for what a disk was at a snapshot.",
-      "Without OFFSET the whole disk is shown; without LENGTH one byte.",
-      "Layers are named by what froze them: DISK@SNAP, or POOL/DISK for the one being written.",
+      "Shows where the bytes of a disk or snapshot are stored on the host. For each range it", "lists the layer, the offset in its file, and whether the range is data, zeros or", "unallocated.", "", "Without OFFSET it shows the whole disk, and without LENGTH one byte. Frozen layers are", "shown as DISK@SNAP, and the active layer as POOL/DISK.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -37,7 +34,7 @@ final class WhereAction extends Action {
   @Parameters(index = "2", arity = "0..1", paramLabel = "LENGTH", converter = SizeConverter.class)
   @Nullable Long length;
 
-  @Option(names = "--data", description = "leaves out what no layer holds")
+  @Option(names = "--data", description = "omit unallocated ranges")
   boolean dataOnly;
 
   @Override
@@ -54,7 +51,7 @@ final class WhereAction extends Action {
             .with("source", source)
             .with("extents", extents.stream().map(Shapes::extent).toList()),
         table(session, extents),
-        "nothing: no layer holds any of it, and it reads as zero");
+        "nothing: the range is unallocated in every layer and reads as zeros");
   }
 
   private static long size(Session session, DiskAddress address) {

@@ -32,8 +32,8 @@ class DeletionTextTest {
     assertThat(
             lines(new DeleteOutcome(How.MERGED, 4096, 1024, 0, 0, true, 2, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; merged into what stood on it: 1 KiB moved, 4 KiB freed",
-            "  2 retired layers went with it");
+            "d@s: deleted and merged: 1 KiB moved, 4 KiB freed",
+            "  2 retired layers deleted with it");
   }
 
   @Test
@@ -41,7 +41,7 @@ class DeletionTextTest {
     assertThat(
             lines(new DeleteOutcome(How.MERGED, -4096, 1024, 0, 0, true, 0, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; merged into what stood on it: 1 KiB moved, 4 KiB more taken");
+            "d@s: deleted and merged: 1 KiB moved, 4 KiB more used");
   }
 
   @Test
@@ -51,8 +51,7 @@ class DeletionTextTest {
                 new DeleteOutcome(
                     How.FREED_IN_FILE, 0, 0, 65536, 0, false, 0, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; 64 KiB freed inside the file; this store cannot punch holes, so they"
-                + " wait there for reuse");
+            "d@s: deleted; 64 KiB freed inside the image for reuse; the storage cannot punch holes");
   }
 
   @Test
@@ -62,6 +61,6 @@ class DeletionTextTest {
                 new DeleteOutcome(
                     How.FREED_IN_FILE, 0, 0, 65536, 65536, true, 0, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; 64 KiB freed inside the file, 64 KiB of it given back to the store");
+            "d@s: deleted; 64 KiB freed inside the image, 64 KiB of it returned to the file system");
   }
 }

@@ -14,7 +14,7 @@ public record CompactionPolicy(int softDepth, int deadPercent) {
   public CompactionPolicy {
     if (softDepth < 0 || softDepth == 1 || deadPercent < 0 || deadPercent > 100) {
       throw new IllegalArgumentException(
-          "a depth of %d layers and a share of %d%% are no policy"
+          "a depth of %d layers and a share of %d%% are not a valid policy"
               .formatted(softDepth, deadPercent));
     }
   }

@@ -13,7 +13,7 @@ import java.time.format.DateTimeParseException;
 public record JobWindow(LocalTime from, LocalTime to) {
   public JobWindow {
     if (from.equals(to)) {
-      throw invalid(from + "-" + to, "it begins when it ends");
+      throw invalid(from + "-" + to, "its start and end are equal");
     }
   }
 
@@ -44,8 +44,8 @@ public record JobWindow(LocalTime from, LocalTime to) {
   private static InvalidRequestException invalid(String text, String why) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
-        "'" + text + "' is no window of time: " + why,
-        "Write it as HH:MM-HH:MM, such as 22:00-06:00.");
+        "'" + text + "' is not a time window: " + why,
+        "Use HH:MM-HH:MM, such as 22:00-06:00.");
   }
 
   /// As [#parse] reads it.

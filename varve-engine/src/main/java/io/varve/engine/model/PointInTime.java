@@ -62,7 +62,7 @@ public final class PointInTime {
           bare.equals(plain) ? text : bare.matches("[a-z]+") ? "1 " + bare : bare);
     } catch (IllegalArgumentException _) {
       throw new IllegalArgumentException(
-          "'" + text + "' is no time: write 72h, 30d, 2026-12-31 or '2026-12-31 18:00'");
+          "'" + text + "' is not a time: use 72h, 30d, 2026-12-31 or '2026-12-31 18:00'");
     }
   }
 

@@ -41,7 +41,7 @@ public final class TimeSpan {
 
   private static IllegalArgumentException none(String text) {
     return new IllegalArgumentException(
-        "'" + text + "' is no span of time: write 90m, 24h, 7d, 2w or none");
+        "'" + text + "' is not a duration: use 90m, 24h, 7d, 2w or none");
   }
 
   /// 0 for no unit. A large M could be minutes as well as months.

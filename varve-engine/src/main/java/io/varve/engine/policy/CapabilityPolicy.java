@@ -46,25 +46,25 @@ public final class CapabilityPolicy {
       throw new IllegalArgumentException(hosts + " hosts and " + witnesses + " witnesses");
     }
     return switch (verb) {
-      case FULL_CLONE -> Verdict.allow("a full clone needs nothing but space");
+      case FULL_CLONE -> Verdict.allow("a full clone needs only space");
       case STORAGE_SNAPSHOT, FAST_CLONE ->
           kind == PoolKind.EXTERNAL
               ? noPlaceForLayers(verb)
               : sharedMetadata(verb, profile, hosts, witnesses);
       case COMPUTE_SNAPSHOT ->
           kind == PoolKind.EXTERNAL
-              ? Verdict.allow("external storage keeps snapshots inside the image")
+              ? Verdict.allow("external storage stores snapshots inside the image")
               : computeOnVirtual(profile, hosts, witnesses);
     };
   }
 
   private static Verdict noPlaceForLayers(Verb verb) {
     return Verdict.refuse(
-        "external storage is a place that Varve is only given: it cannot put the layer file of a "
+        "external storage has one image per disk, so Varve cannot create the layer file of a "
             + verb.words()
             + " there",
         verb == Verb.FAST_CLONE
-            ? "Make a full clone, or import the disk into a pool on virtual storage."
+            ? "Create a full clone, or import the disk into a pool on virtual storage."
             : "Take a compute snapshot (--kind compute), or import the disk into a pool on virtual"
                 + " storage.");
   }
@@ -81,7 +81,7 @@ public final class CapabilityPolicy {
             : "Add a third host or a witness (varve pool add-witness)";
     String instead =
         verb == Verb.FAST_CLONE
-            ? "make a full clone"
+            ? "create a full clone"
             : "take a compute snapshot with --kind compute";
     return Verdict.refuse(
         "a cluster of two hosts"
@@ -95,11 +95,10 @@ public final class CapabilityPolicy {
   private static Verdict computeOnVirtual(QuorumProfile profile, int hosts, int witnesses) {
     return hasQuorum(profile, hosts, witnesses)
         ? Verdict.refuse(
-            "virtual storage keeps each state in a file of its own, which is deleted without a"
-                + " trace",
+            "virtual storage stores each snapshot in its own file",
             "Take a storage snapshot (--kind storage or auto).")
         : Verdict.allow(
-            "a compute snapshot stays inside the one image and needs no shared metadata");
+            "a compute snapshot is stored inside the image and needs no shared metadata");
   }
 
   private static boolean hasQuorum(QuorumProfile profile, int hosts, int witnesses) {

@@ -92,7 +92,7 @@ class BrokenChainIT {
   void aSnapshotThatAVmHasWrittenTo() throws IOException {
     Files.setPosixFilePermissions(base, PosixFilePermissions.fromString("rw-r--r--"));
     QemuTools.require().io(base, List.of("write -P 9 0 64k"));
-    String problem = "written to by another program since it was taken, last on 20";
+    String problem = "modified by another program after it was taken, last on 20";
     assertThat(varve.ok("snapshot", "list", "gold").out())
         .containsOnlyOnce(problem)
         .containsPattern("@v1 +!.*\\n +! " + problem);

@@ -72,13 +72,13 @@ class CompactionIT {
   void thePolicyWorksWhenJobsAreRunAndTellsOfDeepDisks() throws IOException {
     assertThat(varve.ok("job", "run").out()).doesNotContain("reclaim");
     varve.ok("pool", "set", "main", "--compact-depth", "2", "--compact-dead", "30%");
-    assertThat(varve.ok("pool", "show", "main").out()).contains("from 30% of dead data on");
-    assertThat(varve.ok("job", "run").out()).contains("reclaim of what nobody reads");
+    assertThat(varve.ok("pool", "show", "main").out()).contains("at 30% unreferenced data or more");
+    assertThat(varve.ok("job", "run").out()).contains("reclaim of unreferenced data");
     requireSame();
     assertThat(varve.run("doctor", "main").code()).isZero();
     Cli.Result third = varve.ok("snapshot", "create", "a@one");
-    assertThat(third.err()).contains("3 layers, more than the soft depth of 2");
-    assertThat(varve.ok("disk", "show", "a").out()).contains("more than the soft depth of 2");
+    assertThat(third.err()).contains("3 layers, more than the limit of 2");
+    assertThat(varve.ok("disk", "show", "a").out()).contains("more than the limit of 2");
     Cli.Result doctor = varve.run("doctor", "main", "--json");
     assertThat(doctor.code()).isEqualTo(4);
     assertThat(doctor.out()).contains("deep-chain");

@@ -87,6 +87,6 @@ class FirstHoursIT {
     for (String other : List.of("web-001", "web-020")) {
       assertThat(content(other)).isEqualTo(system);
     }
-    assertThat(varve.ok("doctor").out()).contains("nothing is wrong");
+    assertThat(varve.ok("doctor").out()).contains("no problems found");
   }
 }

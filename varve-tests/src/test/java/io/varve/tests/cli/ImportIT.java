@@ -174,7 +174,7 @@ class ImportIT {
     assertThat(begin("marked") + begin("wide") + begin("blanks")).isEqualTo("777777777777");
     Files.writeString(vmdk, text.replace("RW ", "# "));
     assertThat(varve.refused(1, "disk", "import", "main/none", vmdk.toString()).err())
-        .contains("tells of no data");
+        .contains("contains no data");
   }
 
   @Test

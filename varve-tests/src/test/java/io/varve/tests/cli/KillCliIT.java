@@ -97,7 +97,7 @@ class KillCliIT {
     there.ok("disk", "export", "d", out.toString());
     here.ok("disk", "export", "d@two", own.toString());
     assertThat(Files.mismatch(out, own)).isEqualTo(-1);
-    assertThat(there.ok("doctor", "--deep").out()).contains("nothing is wrong");
+    assertThat(there.ok("doctor", "--deep").out()).contains("no problems found");
   }
 
   @SeededTest(1)
@@ -132,6 +132,6 @@ class KillCliIT {
     for (int i = 1; i < 12; i++) {
       assertThat(varve.ok("disk", "read", "web", i + "M", "1").bytes()).containsExactly(i);
     }
-    assertThat(varve.ok("doctor", "--deep").out()).contains("nothing is wrong");
+    assertThat(varve.ok("doctor", "--deep").out()).contains("no problems found");
   }
 }

@@ -53,13 +53,13 @@ class RemarksTest {
     varve.ok("snapshot", "create", "root@t1");
     Cli.Result dry = varve.ok("snapshot", "delete", "main", "--keep", "2", "--dry-run");
     assertThat(dry.out()).contains("root@s2", "root@s3", "logs@s1", "logs@s2").doesNotContain("t1");
-    assertThat(dry.err()).contains("left out").contains("main/root@s1");
+    assertThat(dry.err()).contains("skipped").contains("main/root@s1");
     varve.ok("snapshot", "delete", "logs", "--keep", "1", "--yes");
     assertThat(names("logs")).isEqualTo("[main/logs@s4]");
     varve.ok("snapshot", "delete", "main/*@s?", "--yes");
     assertThat(names()).isEqualTo("[main/root@s1, main/root@t1]");
     assertThat(varve.ok("snapshot", "delete", "main", "--older-than", "1d", "--yes").out())
-        .contains("no snapshot is like that");
+        .contains("no snapshot matches");
     varve.ok("snapshot", "delete", "main", "--older-than", "0", "--yes");
     assertThat(names()).isEqualTo("[main/root@s1]");
   }

@@ -133,7 +133,7 @@ class SpellingsIT {
     cli.ok("snapshot", "create", "db@clean");
     cli.ok("clone", "fast", "db@clean", "web", "--count", "4");
     assertThat(words("disks", "name", "disk", "list", "web-*")).hasSize(4);
-    assertThat(cli.run("disk", "delete", "ma*", "--yes").err()).contains("no disk is called like");
+    assertThat(cli.run("disk", "delete", "ma*", "--yes").err()).contains("no disk matches");
     assertThat(words("previews", "disk", "disk", "delete", "web-*", "--dry-run")).hasSize(4);
     cli.ok("disk", "delete", "main/web-00[12]", "web-002", "--yes");
     assertThat(words("disks", "name", "disk", "list")).containsExactly("db", "web-003", "web-004");

@@ -71,7 +71,7 @@ class TreeVerbsIT {
     assertThat(varve.ok("snapshot", "delete", "copy@x", "d@" + taken, "--yes").out())
         .contains("copy@x: ", "d@" + taken + ": ");
     varve.ok("job", "run");
-    assertThat(varve.ok("job", "list").out()).contains("nothing is left to be done");
+    assertThat(varve.ok("job", "list").out()).contains("no unfinished jobs");
     assertThat(begin("copy") + begin("d")).isEqualTo("BBBB");
     askQemu("copy", 'B');
   }
@@ -119,10 +119,10 @@ class TreeVerbsIT {
   void aDeletedSnapshotComesBackInTime() throws IOException {
     varve.refused(2, "snapshot", "delete", "d@one", "--grace", "soon", "--yes");
     assertThat(varve.ok("snapshot", "delete", "d@one", "--grace", "2h", "--yes").out())
-        .contains("d@one: deleted; can come back until ");
+        .contains("d@one: deleted; recoverable until ");
     varve.refused(1, "snapshot", "show", "d@one");
     assertThat(varve.ok("snapshot", "list", "--deleted", "-H").out()).startsWith("main/d@one\t");
-    assertThat(varve.ok("snapshot", "list", "d").out()).contains("(deleted, can come back)");
+    assertThat(varve.ok("snapshot", "list", "d").out()).contains("(deleted, recoverable)");
     JsonNode waits = varve.ok("snapshot", "list", "--deleted", "--json").json().get("deleted");
     assertThat(waits.get(0).get("until").asString()).endsWith("Z");
     assertThat(varve.ok("pool", "show", "main").out()).contains("varve pool collect main --now");

@@ -43,7 +43,7 @@ class UpkeepIT {
     assertThat(base).doesNotExist();
     assertThat(varve.ok("disk", "read", "web", "64K", "2").out()).isEqualTo("BB");
     assertThat(varve.ok("disk", "read", "web@clean", "0", "2").out()).isEqualTo("AA");
-    assertThat(varve.ok("doctor", "--deep").out()).contains("2 layers looked at, nothing is wrong");
+    assertThat(varve.ok("doctor", "--deep").out()).contains("2 layers checked, no problems found");
     varve.refused(1, "disk", "adopt", "main/x", folder.resolve("none").toString());
     varve.refused(2, "disk", "adopt", "main/x", base.toString(), "--also", "nonsense");
   }
@@ -60,7 +60,7 @@ class UpkeepIT {
     assertThat(left).exists();
     Cli.Result fixed = varve.run("doctor", "main", "--fix");
     assertThat(fixed.code()).isZero();
-    assertThat(fixed.out()).contains("nothing is wrong, 1 mended", "mended: move it to set-aside");
+    assertThat(fixed.out()).contains("no problems found, 1 repaired", "repaired: move it to set-aside");
     assertThat(left).doesNotExist();
     Files.writeString(left.resolveSibling("notes"), "mine");
     Cli.Result person = varve.run("doctor", "--fix", "--json");

@@ -73,7 +73,7 @@ class WeekIT {
       assertThat(snapshots("usb/web")).hasSize(8).contains("usb/web@upgrade");
       assertThat(varve.ok("disk", "read", "usb/web", "0", "64M").bytes())
           .isEqualTo(varve.ok("disk", "read", "main/web", "0", "64M").bytes());
-      assertThat(varve.ok("doctor").out()).contains("nothing is wrong");
+      assertThat(varve.ok("doctor").out()).contains("no problems found");
       fill(store);
     }
   }

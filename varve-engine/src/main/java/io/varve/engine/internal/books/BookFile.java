@@ -98,7 +98,7 @@ final class BookFile {
       // What is known stays where the file turns out to be damaged.
       Tables fresh = new Tables();
       if (!apply(bytes(file, 0, file.size()), fresh)) {
-        throw new DamagedBooksException(path + " holds no transaction");
+        throw new DamagedBooksException(path + " contains no transaction");
       }
       tables.takeAll(fresh);
       key = file.fileKey();
@@ -133,7 +133,7 @@ final class BookFile {
       number++;
     }
     if (isFollowed(bytes, done)) {
-      throw new DamagedBooksException(path + " is damaged behind byte " + (end + done));
+      throw new DamagedBooksException(path + " is damaged after byte " + (end + done));
     }
     end += done;
     return done > 0;

@@ -325,16 +325,16 @@ public final class Books implements Rows {
       VarveException why = Problems.of(e);
       return new StoreException(
           why.code(),
-          "the books of pool '%s' cannot be read: %s".formatted(name, why.reason()),
+          "the metadata log of pool '%s' cannot be read: %s".formatted(name, why.reason()),
           why.cure(),
           e);
     }
     return new DamagedException(
         ProblemCode.CATALOG,
         e instanceof NoSuchFileException
-            ? "the books of pool '%s' are not there: %s".formatted(name, e.getMessage())
-            : "the books of pool '%s' are damaged: %s".formatted(name, e.getMessage()),
-        "Have them made anew from the pool's files: varve pool rescan " + name + ".",
+            ? "the metadata log of pool '%s' is missing: %s".formatted(name, e.getMessage())
+            : "the metadata log of pool '%s' is damaged: %s".formatted(name, e.getMessage()),
+        "Rebuild it from the pool's files: varve pool rescan " + name + ".",
         e);
   }
 

@@ -270,7 +270,7 @@ final class BooksTx implements CatalogTx {
   @Override
   public void insert(HoldRow hold) {
     besideSnapshot(hold.snapshot())
-        .orElseThrow(() -> new CatalogConflictException("the snapshot to hold is gone"))
+        .orElseThrow(() -> new CatalogConflictException("the snapshot to hold no longer exists"))
         .insert(hold);
   }
 
@@ -287,7 +287,7 @@ final class BooksTx implements CatalogTx {
   @Override
   public void insert(DeletedRow row) {
     besideLayer(row.layer())
-        .orElseThrow(() -> new CatalogConflictException("layer " + row.layer() + " is gone"))
+        .orElseThrow(() -> new CatalogConflictException("layer " + row.layer() + " no longer exists"))
         .insert(row);
   }
 

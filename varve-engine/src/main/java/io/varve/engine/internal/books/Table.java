@@ -119,14 +119,14 @@ final class Table<R> {
   /// @param expected version that the caller has read
   void update(R row, @Nullable Long found, long expected) {
     if (found == null || found != expected) {
-      throw new CatalogConflictException(name + " " + idOf.apply(row) + " was changed in between");
+      throw new CatalogConflictException(name + " " + idOf.apply(row) + " was modified concurrently");
     }
     put(row);
   }
 
   static void requireFree(boolean free, String what) {
     if (!free) {
-      throw new CatalogConflictException(what + " is in the catalog already");
+      throw new CatalogConflictException(what + " is already in the catalog");
     }
   }
 

@@ -67,7 +67,7 @@ final class Ailments {
               file,
               problem,
               null,
-              "It could not be mended (" + words + "): " + e.getMessage(),
+              "The repair failed (" + words + "): " + e.getMessage(),
               false));
       return false;
     }

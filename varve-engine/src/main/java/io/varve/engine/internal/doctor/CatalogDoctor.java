@@ -26,8 +26,7 @@ import java.util.UUID;
 /// Compares what the catalog says of a pool with what the files say.
 final class CatalogDoctor {
   private static final String RESCAN =
-      "Put back what is missing, or rebuild the catalog from the files that are left: varve pool"
-          + " rescan ";
+      "Restore the missing files, or rebuild the metadata from the remaining ones: varve pool rescan ";
 
   private final Context context;
   private final PoolSite site;
@@ -78,8 +77,8 @@ final class CatalogDoctor {
         ailments.report(
             Kind.MISSING_LAYER,
             file,
-            "the catalog has it as " + words(row.role()) + " layer, and it is not there",
-            "Put it back from a backup or from "
+            "the metadata lists it as " + words(row.role()) + " layer, but it is missing",
+            "Restore it from a backup or from "
                 + SetAside.FOLDER
                 + "; if it is lost: "
                 + context.read(tx -> new WayOn(tx, site).without(row.id(), row.disk()))
@@ -106,8 +105,8 @@ final class CatalogDoctor {
         ailments.report(
             Kind.MISSING_LAYER,
             null,
-            "disk '" + disk.name() + "' has snapshots and no file to write to",
-            "Go on from its newest snapshot: " + way + ".");
+            "disk '" + disk.name() + "' has snapshots but no active layer",
+            "Revert to its newest snapshot: " + way + ".");
       }
     }
     return missing;
@@ -138,15 +137,15 @@ final class CatalogDoctor {
     }
     for (FoundLayer file : found.values()) {
       if (!known.contains(file.id())) {
-        differs(file.file(), "the catalog does not know it: " + describe(file));
+        differs(file.file(), "the metadata does not list it: " + describe(file));
       } else if (file.role().name().equals(NodeRole.RETIRED.name())
           && !read.contains(file.id())
           && !unknown.read(file.id())) {
         ailments.report(
             Kind.UNREAD,
             file.file(),
-            "it is retired, and nothing reads it any more",
-            "Let it go: varve pool collect " + site.row().name() + ".");
+            "it is retired, and nothing reads it",
+            "Remove it: varve pool collect " + site.row().name() + ".");
       }
     }
     for (DiskRow disk : tx.disksOfPool(site.row().id())) {
@@ -156,7 +155,7 @@ final class CatalogDoctor {
             new Ailments.Finding(
                 Kind.WRONG_SIZE,
                 file.file(),
-                "disk '%s' has %d bytes in the catalog and %d in its file"
+                "disk '%s' has %d bytes in the metadata and %d in its file"
                     .formatted(disk.name(), disk.size(), file.size())));
       }
     }
@@ -172,13 +171,13 @@ final class CatalogDoctor {
 
   private void compare(CatalogTx tx, LayerRow row, FoundLayer file) {
     if (!row.role().name().equals(file.role().name())) {
-      differs(file.file(), "it is " + file.role() + ", and the catalog has it as " + row.role());
+      differs(file.file(), "it is " + file.role() + ", but the metadata lists it as " + row.role());
     } else if (!Objects.equals(row.parent(), file.parent())) {
       differs(
           file.file(),
-          "it stands on " + file.parent() + ", and the catalog has it on " + row.parent());
+          "it is backed by " + file.parent() + ", but the metadata lists " + row.parent());
     } else if (!row.disk().equals(file.disk())) {
-      differs(file.file(), "it belongs to another disk than the catalog says");
+      differs(file.file(), "it belongs to a different disk than the metadata lists");
     } else if (row.role() == NodeRole.SNAPSHOT) {
       SnapshotRow name = tx.snapshotOfLayer(row.id()).orElse(null);
       boolean same =
@@ -188,7 +187,7 @@ final class CatalogDoctor {
       if (!same) {
         differs(
             file.file(),
-            "it is snapshot '%s', and the catalog has it as '%s'"
+            "it is snapshot '%s', but the metadata lists it as '%s'"
                 .formatted(file.identity().snapshotName(), name == null ? "none" : name.name()));
       }
     }

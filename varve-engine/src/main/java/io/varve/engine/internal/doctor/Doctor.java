@@ -68,8 +68,8 @@ public final class Doctor {
         && !found.mend(
             Kind.POOL_FILE,
             site.root().resolve(PoolFile.FILE_NAME),
-            "it is missing, and without it the folder is no pool",
-            "write it again",
+            "it is missing, and the directory is not a pool without it",
+            "recreate it",
             this::writePoolFile)) {
       return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
     }
@@ -80,7 +80,7 @@ public final class Doctor {
             Kind.BOOKS,
             site.root().resolve(Rows.FILE_NAME),
             damage.reason(),
-            "make them anew from the pool's files",
+            "rebuild it from the pool's files",
             () -> new Rescan(parts).run(site))) {
       return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
     }
@@ -107,7 +107,7 @@ public final class Doctor {
     // Outside of the pool's lock, which a rescan takes for itself.
     found.mendAll(
         behind,
-        "rescan the pool: the catalog is rebuilt from the files, which count",
+        "rescan the pool, which rebuilds the metadata from the files",
         () -> new Rescan(parts).runAll(site));
     depth();
     new VmDoctor(parts, site, found).run();
@@ -148,7 +148,7 @@ public final class Doctor {
       found.report(
           Kind.DEEP_CHAIN,
           null,
-          "disk %s has %d layers, more than the pool's soft depth of %d: %s, %s that several read"
+          "disk %s has %d layers, more than the pool's limit of %d: %s, %s shared"
               .formatted(
                   disk.disk(),
                   disk.depth(),
@@ -170,7 +170,7 @@ public final class Doctor {
             Kind.AWAITS_SERVER,
             null,
             "disk %s: %s".formatted(new Resolver.Found(site, disk).address(), e.reason()),
-            e.cure() + " Until then nothing in this pool is mended.");
+            e.cure() + " Nothing in this pool is repaired until then.");
       }
     }
     return found.has(Kind.AWAITS_SERVER);
@@ -182,8 +182,8 @@ public final class Doctor {
       found.mend(
           Kind.JOURNAL,
           null,
-          "verb " + row.verb() + " was cut short",
-          "finish it, or undo it, by what the files say",
+          "operation " + row.verb() + " was interrupted",
+          "complete it or roll it back",
           () -> parts.journal().recover(site, row));
     }
   }
@@ -196,11 +196,11 @@ public final class Doctor {
         found.mend(
             Kind.UNFINISHED,
             file,
-            "it was never finished",
+            "it is incomplete",
             "move it to " + SetAside.FOLDER,
             () -> aside.take(file));
       } else if (!OWN.contains(name) && !name.equals("lost+found")) {
-        found.report(Kind.STRAY_FILE, file, "it is not Varve's", "Move it out of the pool.");
+        found.report(Kind.STRAY_FILE, file, "Varve did not create it", "Move it out of the pool.");
       }
     }
   }
@@ -226,8 +226,8 @@ public final class Doctor {
         found.mend(
             Kind.STALE_INDEX,
             file,
-            ours ? "it was never finished" : "it is an index of layers that are not here",
-            "delete it: an index is made anew from the layers",
+            ours ? "it is incomplete" : "it is a chain index of layers that no longer exist",
+            "delete it; chain indexes are rebuilt from the layers",
             () -> Files.deleteIfExists(file));
       }
     }

@@ -199,10 +199,10 @@ final class FoundDisks {
       if (parent != null && !layers.containsKey(parent)) {
         scan.found(
             layer.file(),
-            "its base "
+            "its backing file "
                 + PoolSite.fileName(parent)
-                + " is missing: nothing on it can be read whole",
-            "Put the base back, then rescan again; if it is lost, see the way on: varve doctor "
+                + " is missing, so its data is incomplete",
+            "Restore the backing file and rescan again. If it is lost, run: varve doctor "
                 + scan.pool()
                 + ".");
       }
@@ -225,7 +225,7 @@ final class FoundDisks {
       scan.found(
           newest.file(),
           "disk '" + name + "' has snapshots but no active layer",
-          "See the way on: varve doctor " + scan.pool() + ".");
+          "For the fix, run: varve doctor " + scan.pool() + ".");
     }
     disks.add(
         new Disk(
@@ -248,8 +248,8 @@ final class FoundDisks {
     if (!name.equals(wanted)) {
       scan.found(
           layer.file(),
-          "its disk is called '" + wanted + "', which is taken or not allowed",
-          "It is disk '" + name + "' in the catalog.");
+          "its disk is named '" + wanted + "', which is taken or not allowed",
+          "It is listed as disk '" + name + "' instead.");
     }
     return name;
   }
@@ -297,7 +297,7 @@ final class FoundDisks {
       layers.remove(newest.id());
       scan.found(
           newest.file(),
-          "it was laid for a snapshot that was never taken, and holds nothing",
+          "it is an empty overlay of an incomplete snapshot",
           "Delete it.");
       return settleActive(without(own, newest));
     }
@@ -335,8 +335,8 @@ final class FoundDisks {
         old.file(),
         "it is an older active layer of disk '"
             + old.identity().diskName()
-            + "', left by a revert that was cut short",
-        "It is kept as snapshot '" + name + "'; delete that if it is not wanted.");
+            + "', left by an interrupted revert",
+        "It is kept as snapshot '" + name + "'; delete that if you do not need it.");
   }
 
   private static String shortId(UUID id) {

@@ -31,8 +31,7 @@ final class FrozenWrites {
           Kind.FROZEN_WRITTEN,
           layer.file(),
           "it is " + words(layer, disk) + ", and " + writer(layer) + " writes to it",
-          "Shut that VM down: it was started with an old path. Start it with the file that 'varve"
-              + " disk path "
+          "Shut that VM down: it was started with an outdated path. Start it with the file that 'varve disk path "
               + disk
               + "' prints."
               + rescue(layer, disk));
@@ -43,7 +42,7 @@ final class FrozenWrites {
           "it is "
               + words(layer, disk)
               + ", and another program has opened it for writing since it was frozen",
-          "Restore the file from a backup; or look whether the disks that stand on it are whole."
+          "Restore the file from a backup, or verify the data of the disks that it backs."
               + rescue(layer, disk));
     }
   }
@@ -62,7 +61,7 @@ final class FrozenWrites {
 
   private static String rescue(FoundLayer layer, String disk) {
     return layer.role() == VarveIdentity.Role.SNAPSHOT
-        ? " What the VM wrote is in the snapshot: varve clone fast "
+        ? " The VM's writes are in the snapshot: varve clone fast "
             + disk
             + "@"
             + layer.identity().snapshotName()

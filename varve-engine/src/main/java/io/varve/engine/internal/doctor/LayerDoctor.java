@@ -94,7 +94,7 @@ final class LayerDoctor {
       ailments.mend(
           Kind.UNFINISHED,
           file,
-          "it was never finished, and no verb knows of it",
+          "it is incomplete, and no operation refers to it",
           "move it to " + SetAside.FOLDER,
           () -> aside.take(file));
     } else if (Files.isRegularFile(file) && name.endsWith(PoolSite.SUFFIX)) {
@@ -103,14 +103,12 @@ final class LayerDoctor {
       ailments.report(
           Kind.STRAY_FILE,
           file,
-          "another program laid it on a layer, as 'virsh snapshot-create' does: it may hold the"
-              + " newest data of a VM",
-          "Shut that VM down, make one image of it, and import that: qemu-img convert -f qcow2 -O"
-              + " qcow2 "
+          "another program created it as an overlay of a layer, as 'virsh snapshot-create' does; it may contain a VM's newest data",
+          "Shut that VM down, convert the file to a standalone image, and import that: qemu-img convert -f qcow2 -O qcow2 "
               + ShellWord.of(file)
               + " NEW.qcow2. Then move it out of the pool.");
     } else {
-      ailments.report(Kind.STRAY_FILE, file, "it is no layer", "Move it out of the pool.");
+      ailments.report(Kind.STRAY_FILE, file, "it is not a layer", "Move it out of the pool.");
     }
   }
 
@@ -147,11 +145,10 @@ final class LayerDoctor {
         ailments.report(
             Kind.FOREIGN_LAYER,
             file,
-            "it carries no identity of Varve's: another program made it",
+            "it has no Varve identity; another program created it",
             site.virtual()
-                ? "Move it out of the pool, and import it from there; one that stands on a layer of"
-                    + " the pool as one image of its own (qemu-img convert, before you move it)."
-                : "Put the disk's own file back, or register this one.");
+                ? "Move it out of the pool and import it. If it is backed by a layer of the pool, first convert it to a standalone image (qemu-img convert)."
+                : "Restore the disk's own file, or register this one.");
         return null;
       }
       String parent = own.parentId() == null ? null : PoolSite.fileName(own.parentId());
@@ -160,13 +157,12 @@ final class LayerDoctor {
         ailments.report(
             Kind.WRONG_BASE,
             file,
-            "its header names the base " + named + ", but its identity names " + parent,
-            "Another program rebased it. If the base of its identity is the right one: qemu-img"
-                + " rebase -u -b '"
+            "its header names the backing file " + named + ", but its identity names " + parent,
+            "Another program rebased it. If its identity names the right backing file: qemu-img rebase -u -b '"
                 + (parent == null ? "" : parent)
                 + "' -F qcow2 '"
                 + file
-                + "'; else move it out and import it.");
+                + "'; otherwise move it out of the pool and import it.");
         return null;
       }
       marks(layer, file);
@@ -179,7 +175,7 @@ final class LayerDoctor {
       ailments.report(
           Kind.CORRUPT,
           file,
-          "it is marked as damaged, and is not written to any more",
+          "it is marked as corrupt, which makes it read-only",
           "Keep a copy, then repair it: varve img check -r all '" + file + "'.");
     }
   }
@@ -201,8 +197,8 @@ final class LayerDoctor {
     ailments.mend(
         Kind.WRONG_NAME,
         file,
-        "its name is not its id: it says that it is layer " + layer.id(),
-        "give it the name " + right + ", which is free",
+        "its file name does not match its layer id " + layer.id(),
+        "rename it to " + right + ", which is unused",
         () -> {
           LayerFiles.claim(file).close();
           Directories.replace(file, site.file(right));
@@ -215,9 +211,8 @@ final class LayerDoctor {
 
   private String twinCure() {
     return ailments.has(Kind.JOURNAL) && !spec.fix()
-        ? "A verb that was cut short may have left it so: finish that first (--fix), then look"
-            + " again."
-        : "Move one of them away: which one counts, only you know.";
+        ? "An interrupted operation may be the cause: complete it with --fix, then check again."
+        : "Decide which of them is valid, and move the other out of the pool.";
   }
 
   private void mode(FoundLayer layer) throws IOException {
@@ -236,9 +231,9 @@ final class LayerDoctor {
           Kind.WRONG_MODE,
           layer.file(),
           active
-              ? "it takes the writes of a disk, and has no write permission"
-              : "it is frozen, and has write permission",
-          active ? "give its owner the permission to write" : "take the permission to write away",
+              ? "it is an active layer without write permission"
+              : "it is a frozen layer with write permission",
+          active ? "give its owner write permission" : "remove the write permission",
           () -> Directories.setWritable(layer.file(), active));
     }
   }
@@ -261,8 +256,8 @@ final class LayerDoctor {
       ailments.mend(
           Kind.DIRTY,
           file,
-          "its counts are stale by its own word: a program was cut short while it wrote",
-          "count its clusters anew",
+          "it is marked as dirty: a writer crashed, and its refcounts are stale",
+          "rebuild its refcounts",
           () -> repair(file, RepairMode.ALL, frozen));
     }
     try {
@@ -272,7 +267,7 @@ final class LayerDoctor {
       ailments.report(
           Kind.CORRUPT,
           file,
-          "its index does not fit it: " + e.getMessage(),
+          "its index does not match the file: " + e.getMessage(),
           "Restore it from a backup.");
       return;
     }
@@ -287,8 +282,8 @@ final class LayerDoctor {
       ailments.report(
           Kind.UNREADABLE,
           file,
-          "its index was not checked: a program writes to it",
-          "Look again when the VM is down.");
+          "its index was not checked because a program is writing to it",
+          "Check again when the VM is off.");
       return;
     }
     judge(file, report, frozen);
@@ -305,8 +300,8 @@ final class LayerDoctor {
       ailments.mend(
           Kind.LEAKS,
           file,
-          report.leaks() + " clusters are counted and belong to nothing",
-          "give them back",
+          report.leaks() + " clusters are leaked",
+          "free them",
           () -> repair(file, RepairMode.LEAKS, frozen));
     }
   }
@@ -332,10 +327,10 @@ final class LayerDoctor {
         ailments.report(
             Kind.MISSING_BASE,
             layer.file(),
-            "its base "
+            "its backing file "
                 + PoolSite.fileName(parent)
-                + " is missing: nothing on it can be read whole",
-            "Put the base back from a backup, then run the doctor again; if it is lost: "
+                + " is missing, so its data is incomplete",
+            "Restore the backing file and run doctor again. If it is lost: "
                 + context.read(tx -> new WayOn(tx, site).without(parent, layer.disk()))
                 + ".");
       }
@@ -351,8 +346,8 @@ final class LayerDoctor {
         ailments.report(
             Kind.CYCLE,
             at.file(),
-            "it stands on itself, by way of its bases",
-            "Another program wrote the headers: restore these files from a backup.");
+            "its backing chain is a cycle",
+            "Another program changed the headers: restore these files from a backup.");
         break;
       }
       UUID parent = at.parent();

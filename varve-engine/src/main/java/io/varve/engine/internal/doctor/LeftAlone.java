@@ -108,7 +108,7 @@ final class LeftAlone {
       scan.found(
           site.folder(),
           family.words()
-              + " left as the catalog has it, because a verb was cut short there: "
+              + " not rescanned because of an interrupted operation: "
               + family.why.reason(),
           family.cure());
     }

@@ -82,7 +82,7 @@ final class PoolScan {
   private void readLayer(Path file) {
     String name = String.valueOf(file.getFileName());
     if (name.endsWith(PoolSite.UNFINISHED)) {
-      found(file, "it was never finished: its making was cut short", "Delete it.");
+      found(file, "it is incomplete: its creation was interrupted", "Delete it.");
     } else if (!name.endsWith(PoolSite.SUFFIX)) {
       found(file, "it is not a layer", "Move it out of the pool.");
     } else {
@@ -96,8 +96,8 @@ final class PoolScan {
     if (unfinished) {
       found(
           file,
-          "it is no whole disk: a command is making it, or was cut short",
-          "Let that command end. If none is at work on it, delete the file.");
+          "it is incomplete: a command is creating it or was interrupted",
+          "Wait for that command. If none is running, delete the file.");
     }
     return unfinished;
   }
@@ -114,7 +114,7 @@ final class PoolScan {
       if (own.isEmpty()) {
         found(
             file,
-            "it carries no identity of Varve's: another program made it",
+            "it has no Varve identity; another program created it",
             external ? registering(file) : "Move it out of the pool, and import it from there.");
         return;
       }
@@ -152,8 +152,8 @@ final class PoolScan {
     if (!found.spelled().equals(PoolSite.fileName(found.id()))) {
       found(
           found.file(),
-          "its name is not its id: it says that it is layer " + found.id(),
-          "Give it the name " + PoolSite.fileName(found.id()) + ", then rescan again.");
+          "its file name does not match its layer id " + found.id(),
+          "Rename it to " + PoolSite.fileName(found.id()) + ", then rescan again.");
       return false;
     }
     UUID parent = found.parent();
@@ -162,8 +162,8 @@ final class PoolScan {
     if (!Objects.equals(expected, named)) {
       found(
           found.file(),
-          "its header names the base " + named + ", but its identity names " + expected,
-          "Another program rebased it; import it to use what it holds.");
+          "its header names the backing file " + named + ", but its identity names " + expected,
+          "Another program rebased it. Import it to use its data.");
       return false;
     }
     return true;

@@ -72,7 +72,7 @@ public final class Rescan {
         return new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
             folder + " is pool '" + pool.name() + "', on external storage",
-            "Name the pool, not its folder: varve pool rescan " + pool.name() + ".");
+            "Give the pool's name instead of its directory: varve pool rescan " + pool.name() + ".");
       }
     }
     String name = String.valueOf(folder.getFileName());
@@ -80,12 +80,12 @@ public final class Rescan {
     String create = "varve pool create " + (free ? name : "NAME") + " " + ShellWord.of(folder);
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
-        folder + " holds no " + PoolFile.FILE_NAME + ": it is no pool on virtual storage",
+        folder + " contains no " + PoolFile.FILE_NAME + ", so it is not a pool on virtual storage",
         holdsImages(folder)
-            ? "Make an external pool of the images there, and rescan that by its name: "
+            ? "Create an external pool for the images there, and rescan it by name: "
                 + create
                 + " --kind external."
-            : "Make a pool there: " + create + ".");
+            : "Create a pool there: " + create + ".");
   }
 
   private static boolean holdsImages(Path folder) throws IOException {
@@ -125,9 +125,9 @@ public final class Rescan {
     if (PoolFile.isIn(before) && PoolFile.read(before).id().equals(known.id())) {
       throw new AlreadyExistsException(
           ProblemCode.POOL_EXISTS,
-          "%s is a copy of pool '%s', which is at %s still"
+          "%s is a copy of pool '%s', which still exists at %s"
               .formatted(path, known.name(), known.path()),
-          "Use the copy with a catalog of its own (--home), or forget pool '"
+          "Use the copy with a separate home (--home), or forget pool '"
               + known.name()
               + "' first and rescan the copy.");
     }
@@ -162,13 +162,13 @@ public final class Rescan {
       undone.forEach(file ->
           scan.found(
               file,
-              "a merge into it was cut short before its last step",
+              "a merge into it was interrupted before its last step",
               "Nothing is lost. To merge again: varve pool collect " + site.row().name() + "."));
       failed.forEach(why ->
           scan.found(
               site.folder(),
-              "a verb that was cut short could not be finished: " + why,
-              "The catalog was rebuilt from what the files say."));
+              "an interrupted operation could not be completed: " + why,
+              "The metadata was rebuilt from the files."));
       left.takeOutOf(scan);
       if (!site.virtual()) {
         parts.context().read(scan::withoutCopies);

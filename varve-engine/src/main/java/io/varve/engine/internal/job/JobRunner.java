@@ -157,7 +157,7 @@ public final class JobRunner {
     JobRun run = new JobRun(context, journal, waiting, site, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
-      return end(run, JobState.FAILED, "this Varve knows no jobs of kind " + row.kind());
+      return end(run, JobState.FAILED, "this version of Varve does not support jobs of kind " + row.kind());
     }
     try {
       site.requirePresent();
@@ -271,7 +271,7 @@ public final class JobRunner {
         id,
         row ->
             row.state() == JobState.RUNNING
-                ? row.withState(JobState.WAITING, "nobody waited for it any longer")
+                ? row.withState(JobState.WAITING, "the wait for it timed out")
                 : row);
   }
 
@@ -287,7 +287,7 @@ public final class JobRunner {
           row.id(),
           now ->
               now.state() == JobState.RUNNING
-                  ? now.withState(JobState.WAITING, "it made room for a verb on the same disk")
+                  ? now.withState(JobState.WAITING, "it yielded to another operation on the same disk")
                   : now);
     }
     return !running.isEmpty();

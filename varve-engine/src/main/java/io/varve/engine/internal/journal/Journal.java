@@ -72,9 +72,9 @@ public final class Journal {
       if (noted == null) {
         throw new BusyException(
             ProblemCode.BUSY,
-            "'%s' was begun from another home, and names files beyond the pool"
+            "'%s' was started from another home, and refers to files outside the pool"
                 .formatted(row.verb()),
-            "The user who began it finishes or undoes it: varve doctor %s --fix."
+            "The user who started it must complete it or roll it back: varve doctor %s --fix."
                 .formatted(site.row().name()));
       }
       return Intent.of(row.withArgs(noted));
@@ -215,7 +215,7 @@ public final class Journal {
     return new BusyException(
         ProblemCode.BUSY,
         row.verb(),
-        "The next verb on it finishes or undoes that, and so does varve doctor %s --fix."
+        ("The next operation on it completes it or rolls it back, as does varve doctor" + " %s --fix.")
             .formatted(site.row().name()));
   }
 
@@ -280,8 +280,8 @@ public final class Journal {
     if (verb == null) {
       throw new StoreException(
           ProblemCode.CATALOG,
-          "the journal has a verb that this Varve does not know: " + row.verb(),
-          "Use the newer Varve that wrote it.");
+          "the journal contains an operation that this version of Varve does not support: " + row.verb(),
+          "Use the newer version that wrote it.");
     }
     try {
       if (verb.waitsForItsOwn() && !isMeant(row)) {
@@ -293,9 +293,9 @@ public final class Journal {
     } catch (IllegalStateException | IllegalArgumentException e) {
       throw new DamagedException(
           ProblemCode.CATALOG,
-          "the journal of pool '%s' has an entry that is not as '%s' writes it: %s"
+          "the journal of pool '%s' has an invalid entry for '%s': %s"
               .formatted(site.row().name(), row.verb(), e.getMessage()),
-          "Have its books made anew: varve pool rescan " + site.row().name() + ".",
+          "Rebuild the metadata: varve pool rescan " + site.row().name() + ".",
           e);
     }
     own.forget(row.id());

@@ -54,7 +54,7 @@ public final class Proof {
     Path file = site.file(layer);
     if (!Files.exists(file) || !new Proof(context, site, false).mayGo(file, layer.id(), false)) {
       throw JobWaitException.blocked(
-          file + " is not the frozen layer that the catalog has there. Run a rescan of the pool");
+          file + " is not the frozen layer that the metadata lists. Rescan the pool");
     }
   }
 

@@ -369,7 +369,7 @@ public final class Steps {
             if (held == null) {
               throw new BusyException(
                   ProblemCode.BUSY,
-                  "another Varve is at work on the disk that '" + verb + "' belongs to",
+                  "another Varve process is using the disk that '" + verb + "' belongs to",
                   "Wait until it has finished, then try again.");
             }
             Consumer<CatalogTx> change = look.look();

@@ -77,8 +77,8 @@ public final class Compaction {
   public static RefusedException external(String pool) {
     return new RefusedException(
         ProblemCode.NOT_ALLOWED_HERE,
-        "pool '" + pool + "' is external storage: each disk is one image there, without layers",
-        "Delete compute snapshots that are not needed: their clusters are free at once.");
+        "pool '" + pool + "' is external storage, where each disk is one image without layers",
+        "Delete compute snapshots that are not needed; that frees their clusters at once.");
   }
 
   /// Queues what the policies of pools ask for.
@@ -209,7 +209,7 @@ context.warn("pool %s was not compacted".formatted(row.name()), e);
         || (mode == Mode.POLICY && bytes * 100 < reclaim.frozen(site, family) * percent)) {
       return;
     }
-    String subject = "what nobody reads in " + count(dead.size());
+    String subject = "unreferenced data in " + count(dead.size());
     found.add(new Found(new Step(ReclaimJob.NAME, subject, 0, bytes, null), null));
   }
 

@@ -65,7 +65,7 @@ public final class FlattenCut extends ListedVerb<FlattenCut.Cut> {
   private void requireNoMerge(PoolSite site, UUID family) {
     for (JobRow job : context.read(tx -> tx.jobsOfFamily(site.row().id(), family))) {
       if (job.kind().equals(MergeJob.NAME) && job.state() == JobState.RUNNING) {
-        throw new JobWaitException("a merge is at work on disks that share its layers");
+        throw new JobWaitException("a merge is running on disks that share its layers");
       }
     }
   }

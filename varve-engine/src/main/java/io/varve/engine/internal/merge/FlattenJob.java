@@ -123,8 +123,8 @@ public final class FlattenJob implements JobKind {
       if (layer.info().snapshots() > 0) {
         throw new RefusedException(
             ProblemCode.HAS_COMPUTE_SNAPSHOTS,
-            "the disk's lowest layer holds compute snapshots that read through it",
-            "Delete them first.");
+            "the disk's lowest layer contains compute snapshots that depend on its backing file",
+            "Delete those snapshots first.");
       }
     }
   }
@@ -214,7 +214,7 @@ public final class FlattenJob implements JobKind {
     UUID pool = job.row().pool();
     if (context.read(
         tx -> tx.deletedSnapshots(pool).stream().anyMatch(row -> row.snapshot().equals(disk)))) {
-      throw JobWaitException.blocked("its disk was deleted, and can still come back");
+      throw JobWaitException.blocked("its disk was deleted and is still recoverable");
     }
   }
 

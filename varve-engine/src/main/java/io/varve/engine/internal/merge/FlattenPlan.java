@@ -31,8 +31,8 @@ public record FlattenPlan(Run run, Set<UUID> branch) {
     if (own == 0 || own == chain.size()) {
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
-          "disk '" + disk.name() + "' reads no layer of another disk",
-          "Nothing is to be done: it stands alone.");
+          "disk '" + disk.name() + "' shares no layer with another disk",
+          "The disk is already independent.");
     }
     LayerRow root = chain.get(own - 1);
     Set<UUID> branch = family.branch(root.id());
@@ -74,9 +74,9 @@ public record FlattenPlan(Run run, Set<UUID> branch) {
       if (torn) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "%s is on another branch of what disk '%s' reads, and would stay behind"
+            ("%s is on another branch of the layers that disk '%s' reads, and cannot be" + " flattened with it")
                 .formatted(shown(family, row), disk.name()),
-            "Delete it first, or make a full clone of the disk.");
+            "Delete it first, or create a full clone of the disk.");
       }
     }
   }

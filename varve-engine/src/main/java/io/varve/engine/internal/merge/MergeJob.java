@@ -186,12 +186,12 @@ public final class MergeJob implements JobKind {
 
   private static void requireTaker(PoolSite site, LayerRow top) throws IOException {
     if (!Files.exists(site.file(top))) {
-      throw new JobWaitException("its reader's file " + site.file(top) + " is missing");
+      throw new JobWaitException("its child layer " + site.file(top) + " is missing");
     }
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(top))) {
       if (layer.info().snapshots() > 0) {
         throw JobWaitException.blocked(
-            "%s stands on it and holds compute snapshots that read through it: delete them, or the snapshot that this file is"
+            ("%s is backed by it and contains compute snapshots that depend on it: delete" + " them, or delete the snapshot stored in that file")
                 .formatted(site.file(top)));
       }
     }

@@ -70,8 +70,8 @@ public final class PromoteClone extends ListedVerb<PromoteClone.Promotion> {
       if (FlattenJob.isFor(job, disk)) {
         throw new RefusedException(
             ProblemCode.CONFLICT,
-            "a job is to make disk '%s/%s' stand alone".formatted(site.row().name(), disk.name()),
-            "Let it do that (varve job run), or cancel it: varve job cancel " + job.id());
+            "a flatten job is pending for disk '%s/%s'".formatted(site.row().name(), disk.name()),
+            "Run it (varve job run), or cancel it: varve job cancel " + job.id());
       }
     }
   }
@@ -87,9 +87,9 @@ public final class PromoteClone extends ListedVerb<PromoteClone.Promotion> {
     if (!clashes.isEmpty()) {
       throw new AlreadyExistsException(
           ProblemCode.SNAPSHOT_EXISTS,
-          "both '%s' and '%s' have snapshots called %s"
+          "both '%s' and '%s' have snapshots named %s"
               .formatted(found.address(), plan.owner().name(), String.join(", ", clashes)),
-          "Rename one of each two: varve snapshot rename %s@%s NEW-NAME"
+          "Rename one of each pair: varve snapshot rename %s@%s NEW-NAME"
               .formatted(found.address(), clashes.getFirst()));
     }
   }

@@ -54,11 +54,11 @@ public record PromotePlan(
     return new RefusedException(
         ProblemCode.INVALID_REQUEST,
         shares
-            ? "the disk that '" + clone.name() + "' was cloned from is gone already"
-            : "disk '" + clone.name() + "' reads no layer of another disk",
+            ? "the disk that '" + clone.name() + "' was cloned from has been deleted"
+            : "disk '" + clone.name() + "' shares no layer with another disk",
         shares
-            ? "Nothing keeps it from standing alone: varve clone flatten " + clone.name()
-            : "Name a fast clone; 'varve disk show' says what a disk is a clone of.");
+            ? "To make it independent: varve clone flatten " + clone.name()
+            : "Give a fast clone; 'varve disk show' shows the source of a clone.");
   }
 
   /// Names that snapshots of both disks have.

@@ -45,9 +45,9 @@ import org.jspecify.annotations.Nullable;
 /// No data moves before the job runs. So a delete is always accepted, and returns at once.
 public final class Reaper {
   private static final String NOT_MARKED =
-      "a file could not be marked as deleted while another program has it open";
+      "a file could not be marked as deleted because another program has it open";
   private static final String SPARED =
-      "files that the books have as deleted hold other states, and stay: varve pool rescan ";
+      "some files that the metadata lists as deleted contain other snapshots or disks, and are kept: varve pool rescan ";
 
   private final Context context;
   private final RemoveLayer remove;
@@ -116,7 +116,7 @@ public final class Reaper {
     List<LayerRow> left = tree.layers().stream().filter(row -> layers.contains(row.id())).toList();
     for (LayerRow row : left) {
       if (tree.readers(row) > 1) {
-        notes.add("kept as a retired layer: " + tree.readers(row) + " nodes read it");
+        notes.add("kept as a retired layer: " + tree.readers(row) + " layers depend on it");
       }
     }
     Set<UUID> own = left.isEmpty() ? Set.of() : jobsOf(site, tree, layers);

@@ -155,8 +155,8 @@ public final class OpenChain implements FrozenSource {
     if (asDisk && own.role() != VarveIdentity.Role.ACTIVE) {
       throw new DamagedException(
           ProblemCode.FROZEN,
-          chain.top().name() + " is frozen, but the catalog has it as a disk's active layer",
-          "Bring the books up to the files: varve pool rescan " + site.row().name() + ".");
+          chain.top().name() + " is frozen, but the metadata lists it as an active layer",
+          "Rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
     }
   }
 }

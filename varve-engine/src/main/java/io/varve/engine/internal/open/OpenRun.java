@@ -281,7 +281,7 @@ public final class OpenRun implements Closeable {
       cutTail();
       Path file = site.file(top());
       throw ServerUse.readers(
-          file, "another program has " + file + " open, and would not see what is added to it");
+          file, "another program has " + file + " open, and would not see the merged data");
     }
   }
 
@@ -305,7 +305,7 @@ public final class OpenRun implements Closeable {
 
   private JobWaitException stateIsRead() {
     return new JobWaitException(
-        "another file is to take the place of %s, and a program reads the snapshot in it"
+        "the merge must replace %s, and a program is reading that snapshot"
             .formatted(site.file(top())));
   }
 
@@ -364,9 +364,9 @@ public final class OpenRun implements Closeable {
       if (!Objects.equals(own.parentId(), rows.get(i).parent())) {
         throw new DamagedException(
             ProblemCode.FOREIGN_FILE,
-            "%s stands on layer %s, but the catalog has %s beneath it"
+            "%s is backed by layer %s, but the metadata lists %s"
                 .formatted(layers.get(i).name(), own.parentId(), rows.get(i).parent()),
-            "Bring the books up to the files: varve pool rescan " + site.row().name() + ".");
+            "Rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
       }
     }
   }

@@ -98,8 +98,8 @@ public final class Sources {
     if (writable) {
       throw new RefusedException(
           ProblemCode.FROZEN,
-          "'" + address + "' is a snapshot: it is read-only",
-          "Make a clone of it and write to that, or revert the disk to it.");
+          "'" + address + "' is a snapshot, which is read-only",
+          "Write to a clone of it, or revert the disk to it.");
     }
     Optional<SnapshotRow> row = context.read(tx -> tx.snapshot(found.disk().id(), snapshot));
     if (row.isPresent() && row.get().kind() == SnapshotKind.STORAGE) {

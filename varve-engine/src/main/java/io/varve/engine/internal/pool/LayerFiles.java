@@ -204,9 +204,8 @@ public final class LayerFiles {
           layer.name()
               + " is frozen ("
               + own.role()
-              + "), but the catalog has it as a disk's active"
-              + " layer",
-          "Bring the books up to the files: " + rescan(layer) + ".");
+              + "), but the metadata lists it as an active layer",
+          "Rebuild the metadata from the files: " + rescan(layer) + ".");
     }
   }
 
@@ -219,11 +218,11 @@ public final class LayerFiles {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
           layer.name()
-              + " is not the layer that the catalog has there: expected "
+              + " is not the layer that the metadata lists: expected "
               + id
               + ", found "
-              + (own == null ? "an image without Varve's identity" : own.layerId()),
-          "Put the right file back, or bring the books up to the files: " + rescan(layer) + ".");
+              + (own == null ? "an image without a Varve identity" : own.layerId()),
+          "Restore the right file, or rebuild the metadata from the files: " + rescan(layer) + ".");
     }
     return own;
   }
@@ -394,11 +393,11 @@ public final class LayerFiles {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
           layer.name()
-              + " stands on layer "
+              + " must be backed by layer "
               + parent
-              + ", but its base is "
-              + (base == null ? "none" : base.name() + ", which is another layer"),
-          "Put the right file back, from a backup if need be. What stands without it: "
+              + ", but its backing file is "
+              + (base == null ? "none" : base.name() + ", which is a different layer"),
+          "Restore the right file. To recover what does not depend on it: "
               + rescan(layer)
               + ".");
     }
@@ -423,7 +422,7 @@ public final class LayerFiles {
   public static Path folderOf(Path file) {
     Path folder = file.toAbsolutePath().getParent();
     if (folder == null) {
-      throw new IllegalArgumentException(file + " has no folder");
+      throw new IllegalArgumentException(file + " has no parent directory");
     }
     return folder;
   }

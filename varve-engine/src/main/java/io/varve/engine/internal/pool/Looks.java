@@ -25,6 +25,6 @@ public final class Looks {
       }
     }
     throw new BusyException(
-        ProblemCode.BUSY, "another program changes the image all the time", "Try again later.");
+        ProblemCode.BUSY, "another program keeps changing the image", "Try again later.");
   }
 }

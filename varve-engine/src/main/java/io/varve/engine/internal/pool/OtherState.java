@@ -45,11 +45,11 @@ public final class OtherState {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
           why(site.file(row)),
-          "Bring the books up to the files first: varve pool rescan " + site.row().name() + ".");
+          "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
     }
   }
 
   static String why(Path file) {
-    return file + " holds another state of its disk than the books have there";
+    return file + " contains a different snapshot or disk than the metadata lists";
   }
 }

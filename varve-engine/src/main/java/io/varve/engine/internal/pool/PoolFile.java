@@ -193,7 +193,7 @@ public record PoolFile(
   private static DamagedException damaged(Path file, String why) {
     return new DamagedException(
         ProblemCode.FOREIGN_FILE,
-        file + " does not describe a pool of this version: " + why,
-        "Restore the file, or use the Varve that wrote it.");
+        file + " is not a pool file that this version can read: " + why,
+        "Restore the file, or use the version of Varve that wrote it.");
   }
 }

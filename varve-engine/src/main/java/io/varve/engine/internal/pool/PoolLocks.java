@@ -143,8 +143,8 @@ public final class PoolLocks {
     }
     throw new BusyException(
         ProblemCode.BUSY,
-        "another program holds the books of pool '" + site.row().name() + "'",
-        "End the Varve that hangs, then try again.");
+        "another process has locked the metadata log of pool '" + site.row().name() + "'",
+        "Stop the Varve process that hangs, then try again.");
   }
 
   /// The same, or null at once where another program has it. A caller that has it reads the books
@@ -170,8 +170,8 @@ public final class PoolLocks {
     throw new BusyException(
         ProblemCode.BUSY,
         family == null
-            ? "another Varve is at work in pool '" + site.row().name() + "'"
-            : "another Varve is at work on this disk, or on one that shares layers with it",
+            ? "another Varve process is using pool '" + site.row().name() + "'"
+            : "another Varve process is using this disk, or one that shares layers with it",
         "Wait until it has finished, then try again.");
   }
 

@@ -56,19 +56,18 @@ public final class Problems {
       case VarveException known -> known;
       case UncheckedIOException io when io.getCause() != null -> of(io.getCause());
       case CancellationException _ ->
-          new CancelledException(ProblemCode.CANCELLED, "stopped on request", "", e);
+          new CancelledException(ProblemCode.CANCELLED, "cancelled on request", "", e);
       case CatalogConflictException _ ->
           new BusyException(
               ProblemCode.CONFLICT,
               message,
-              "Another program was faster: look again and retry.",
+              "Another process changed it first. Try again.",
               e);
       case CatalogException _ ->
           new StoreException(
               ProblemCode.CATALOG,
               message,
-              "Check the folder of the catalog (--home) and its free space; the files of the pools"
-                  + " are not touched, and a rescan rebuilds the catalog from them.",
+              "Check the home directory (--home) and its free space. The files of the pools are not affected, and a rescan rebuilds the catalog from them.",
               e);
       case IOException io -> ofIo(io, message);
       default -> internal(e);
@@ -87,7 +86,7 @@ public final class Problems {
     return new StoreException(
         ProblemCode.IO_ERROR,
         "internal error: " + e,
-        "This is a fault of Varve; please report it with the stack trace.",
+        "This is a bug in Varve; please report it with the stack trace.",
         e);
   }
 
@@ -105,15 +104,15 @@ public final class Problems {
           new StoreException(
               ProblemCode.NO_SPACE,
               reason(message),
-              "Free some space in the store and try again. 'varve pool collect "
+              "Free some space and try again. 'varve pool collect "
                   + poolOf(message)
-                  + " --now' also frees deleted snapshots that could still come back.",
+                  + " --now' also frees deleted snapshots that are still recoverable.",
               e);
       case ImageInUseException _ ->
           new BusyException(
               ProblemCode.BUSY,
               reason(message),
-              "Shut the VM down or end the other program, then try again.",
+              "Shut the VM down or stop the other program, then try again.",
               e);
       case VmException vm -> new RefusedException(ProblemCode.VM_REFUSED, message, vm.cure(), e);
       case ReadOnlyStorageException _ -> readOnly(e, message);
@@ -143,14 +142,13 @@ public final class Problems {
           new DamagedException(
               ProblemCode.WRONG_FORMAT,
               message,
-              "Name the format that the image has; if it is a layer of a pool, restore it from a"
-                  + " backup.",
+              "Specify the image's actual format. If it is a layer of a pool, restore it from a backup.",
               e);
       case UnsupportedImageException _ ->
           new RefusedException(ProblemCode.UNSUPPORTED_IMAGE, message, "", e);
       case ReadOnlyImageException _ ->
           new RefusedException(
-              ProblemCode.FROZEN, message, "Write to a disk or a clone, never to a snapshot.", e);
+              ProblemCode.FROZEN, message, "Write to a disk or a clone; snapshots are read-only.", e);
       default ->
           message.contains("Read-only file system") || message.contains("EROFS")
               ? readOnly(e, message)
@@ -165,17 +163,16 @@ public final class Problems {
           + " unit.";
     }
     if (message.contains("(EFBIG)")) {
-      return "Take a file system that has larger files, such as ext4 or XFS.";
+      return "Use a file system that supports larger files, such as ext4 or XFS.";
     }
     return message.contains("(EIO)")
-        ? "The storage failed, not the image: see the kernel's log (dmesg), and copy elsewhere what"
-            + " can still be read."
+        ? "The storage failed. Check the kernel log (dmesg), and copy what is still readable to other storage."
         : "";
   }
 
   private static String lost(String message) {
     String pool = poolOf(message);
-    return "Put it back. If it is lost, see the way on: varve doctor"
+    return "Restore the file. If it is lost, run: varve doctor"
         + (pool.equals(PoolFile.UNKNOWN) ? "." : " " + pool + ".");
   }
 
@@ -201,7 +198,7 @@ public final class Problems {
         "not writable: " + message,
         message.contains("EROFS") || message.contains("Read-only file system")
             ? "Mount the file system read-write, then try again."
-            : "Make the folder and its files writable for the user that runs Varve.",
+            : "Make the directory and its files writable for the user that runs Varve.",
         e);
   }
 

@@ -48,8 +48,8 @@ public record Room(Path folder, long free, long kept) {
       Room room = new Room(folder, free, 0);
       throw new StoreException(
           ProblemCode.NO_SPACE,
-          room.lack("what is written into a new layer", needed),
-          room.cure(needed) + " VARVE_RESERVE=0 before the command makes it all the same.");
+          room.lack("a new layer", needed),
+          room.cure(needed) + " Set VARVE_RESERVE=0 to create it anyway.");
     }
   }
 
@@ -91,7 +91,7 @@ public record Room(Path folder, long free, long kept) {
             words(free),
             kept == 0
                 ? ""
-                : ", of which %s are kept for VMs".formatted(words(Math.min(free, kept))));
+                : ", of which %s are reserved".formatted(words(Math.min(free, kept))));
   }
 
   /// Ends with no full stop where it becomes part of a message.
@@ -99,9 +99,9 @@ public record Room(Path folder, long free, long kept) {
     String more =
         "Free some space there; 'varve pool collect "
             + PoolFile.nameAround(folder)
-            + " --now' also frees deleted snapshots that could still come back.";
+            + " --now' also frees deleted snapshots that are still recoverable.";
     return needed <= free
-        ? more + " VARVE_RESERVE=0 before the command keeps nothing for VMs."
+        ? more + " Set VARVE_RESERVE=0 to use the reserve."
         : more;
   }
 

@@ -103,9 +103,8 @@ public final class UnknownReaders {
       if (!known.contains(other) && Files.isRegularFile(other) && standsOn(context, other, file)) {
         throw new BusyException(
             ProblemCode.CONFLICT,
-            other + " stands on " + file + ", and may hold the newest data of its VM",
-            "Merge it down (virsh blockcommit, qemu-img commit), delete it, or let it stand alone:"
-                + " qemu-img rebase -b '' "
+            other + " is an overlay of " + file + ", and may contain the newest data of its VM",
+            "Commit it (virsh blockcommit, qemu-img commit), delete it, or make it standalone: qemu-img rebase -b '' "
                 + ShellWord.of(other));
       }
     }
@@ -229,7 +228,7 @@ public final class UnknownReaders {
     Path file = site.file(name);
     return file.equals(readers.get(name))
         ? OtherState.why(file)
-        : "%s reads %s, and this catalog does not know it".formatted(readers.get(name), name);
+        : "%s is backed by %s, but the pool's metadata does not list it".formatted(readers.get(name), name);
   }
 
   public String cure(UUID layer) {
@@ -237,8 +236,8 @@ public final class UnknownReaders {
     return reader == null
             || others.contains(reader)
             || identities.containsKey(reader.getFileName().toString())
-        ? "Let the catalog learn what is in the pool: varve pool rescan " + site.row().name()
-        : "Another program made it: delete it, or let it stand alone: qemu-img rebase -b '' "
+        ? "Rebuild the metadata from the files: varve pool rescan " + site.row().name()
+        : "Another program created it. Delete it, or make it standalone: qemu-img rebase -b '' "
             + ShellWord.of(reader);
   }
 

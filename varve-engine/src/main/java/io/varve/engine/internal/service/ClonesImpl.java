@@ -119,8 +119,8 @@ final class ClonesImpl implements Clones {
     if (row.kind() != SnapshotKind.STORAGE) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          "'" + source + "' is a compute snapshot: no overlay can be laid on it",
-          "Make a full clone of it: varve clone full " + source + " NEW.");
+          "'" + source + "' is a compute snapshot, which cannot back a fast clone",
+          "Create a full clone of it: varve clone full " + source + " NEW.");
     }
     return row.name();
   }

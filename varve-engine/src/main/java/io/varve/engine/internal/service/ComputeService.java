@@ -75,9 +75,9 @@ final class ComputeService {
         if (look.snapshots().list().stream().anyMatch(of -> of.name().equals(snapshot.name()))) {
           throw new RefusedException(
               ProblemCode.VM_REFUSED,
-              "VM '%s' runs, and its program deletes @%s from all of its disks at once"
+              "VM '%s' is running, and libvirt would delete @%s from all of its disks"
                   .formatted(runner.name(), snapshot.name()),
-              "If that is meant: varve vm delete %s@%s. Else shut the VM down first."
+              "To do that: varve vm delete %s@%s. Otherwise shut the VM down first."
                   .formatted(runner.name(), snapshot.name()));
         }
       }
@@ -110,12 +110,12 @@ final class ComputeService {
     if (!alone || snapshot.vmStateSize() == 0) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
-          "VM '%s' runs on disk '%s', and %s"
+          "VM '%s' is running on disk '%s', and %s"
               .formatted(
                   runner.name(),
                   disk.found().address(),
-                  alone ? "no memory was kept with the snapshot" : "has other disks too"),
-          "Shut it down first; or take all of it back: varve vm revert %s@%s%s."
+                  alone ? "the snapshot has no memory" : "has other disks too"),
+          "Shut it down first, or revert the whole VM: varve vm revert %s@%s%s."
               .formatted(
                   runner.name(), snapshot.name(), snapshot.vmStateSize() == 0 ? " --restart" : ""));
     }

@@ -179,7 +179,7 @@ final class DataImpl implements DiskData {
   private static VarveException tooLong(DiskAddress disk, long written) {
     return new StoreException(
         ProblemCode.NO_SPACE,
-        "the input goes on behind the end of '"
+        "the input extends beyond the end of '"
             + disk
             + "': its first "
             + written
@@ -207,7 +207,7 @@ final class DataImpl implements DiskData {
   public List<WhereExtent> where(DiskAddress source, long offset, long length) {
     if (length <= 0) {
       throw new InvalidRequestException(
-          ProblemCode.INVALID_REQUEST, "a range has at least one byte", "");
+          ProblemCode.INVALID_REQUEST, "a range must have at least one byte", "");
     }
     return parts
         .verbs()

@@ -28,7 +28,7 @@ final class DeleteNotes {
     int inside = row.role() == NodeRole.ACTIVE ? 0 : inside(site, row);
     if (inside > 0) {
       notes.add(
-          "the file of %s also holds snapshots inside (%d), which go with it"
+          "the file of %s also contains compute snapshots (%d), which are deleted with it"
               .formatted(shown, inside));
     }
   }
@@ -38,14 +38,12 @@ final class DeleteNotes {
       throws IOException {
     if (inside(site, row) > 0) {
       notes.add(
-          "nothing is merged or freed as long as the file of %s holds snapshots inside"
+          "nothing is merged or freed while the file of %s contains compute snapshots"
               .formatted(shown));
     } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
       String note =
           ServerUse.writes(site.file(row))
-              ? "varve serve writes to %s: the disk goes on in a new layer, and the merged one"
-                  + " stays beneath it for now. The figures leave out writes that the client has"
-                  + " not flushed"
+              ? "varve serve is writing to %s: the disk continues in a new layer, and the merged layer remains as its backing file. The figures exclude writes that the client has not flushed"
               : "the merge waits for the program that has %s open, such as a VM";
       notes.add(note.formatted(shown));
     }

@@ -122,9 +122,8 @@ final class DeletedDisks {
           ProblemCode.NOT_ALLOWED_HERE,
           "'"
               + found.address()
-              + "' lies on external storage: a disk deleted there cannot come back",
-          "Hand its image back instead (varve disk unregister), or delete it for good (--grace"
-              + " none).");
+              + "' is on external storage, where a deleted disk cannot be recovered",
+          "Keep its image instead (varve disk unregister), or delete it permanently (--grace none).");
     }
   }
 
@@ -141,7 +140,7 @@ final class DeletedDisks {
       Deleted now = require(address);
       if (!now.top.equals(first.top) || !now.family.equals(first.family)) {
         throw new RefusedException(
-            ProblemCode.CONFLICT, "'" + address + "' was changed meanwhile", "Try again.");
+            ProblemCode.CONFLICT, "'" + address + "' was modified concurrently", "Try again.");
       }
       String name = newName == null ? now.top.name() : newName;
       requireFree(site, name);
@@ -164,7 +163,7 @@ final class DeletedDisks {
       throw new AlreadyExistsException(
           ProblemCode.DISK_EXISTS,
           "there is a disk '" + site.row().name() + "/" + name + "' already",
-          "Bring it back under another name (--as NEW-NAME).");
+          "Recover it under another name (--as NEW-NAME).");
     }
   }
 
@@ -176,15 +175,15 @@ final class DeletedDisks {
     if (named.stream().map(each -> each.site.row().id()).distinct().count() > 1) {
       throw new InvalidRequestException(
           ProblemCode.AMBIGUOUS_DISK,
-          "disks called '" + address.disk() + "' were deleted in several pools",
-          "Say which one: POOL/" + address.disk() + ".");
+          "disks named '" + address.disk() + "' were deleted in several pools",
+          "Specify the pool: POOL/" + address.disk() + ".");
     }
     return named.stream()
         .max(Comparator.comparingLong(each -> each.top.untilMillis()))
         .orElseThrow(() ->
             new NotFoundException(
                 ProblemCode.DISK_NOT_FOUND,
-                "no deleted disk '" + address.diskOnly() + "' can come back",
-                "List those that can: varve disk list --deleted"));
+                "no deleted disk '" + address.diskOnly() + "' is recoverable",
+                "List recoverable disks: varve disk list --deleted"));
   }
 }

@@ -129,7 +129,7 @@ final class DisksImpl implements Disks {
       if (site.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "pool '" + pool + "' is virtual storage, where Varve makes the files itself",
+            "pool '" + pool + "' is virtual storage, where Varve creates the files itself",
             "Import a copy of the image, or register it in a pool on external storage.");
       }
       ImageFiles.requireFile(image);
@@ -246,9 +246,9 @@ final class DisksImpl implements Disks {
               if (found.site().virtual() && LayerUse.isFrozen(found.site(), active.id())) {
                 throw new DamagedException(
                     ProblemCode.FOREIGN_FILE,
-                    "disk '%s' has gone on in a newer file than the books of its pool tell"
+                    "disk '%s' has a newer active layer than the pool's metadata lists"
                         .formatted(found.address()),
-                    "Bring them up to the files: varve pool rescan "
+                    "Rebuild the metadata from the files: varve pool rescan "
                         + found.site().row().name()
                         + ".");
               }

@@ -53,7 +53,7 @@ final class Graces {
     if (time.isNegative() || time.compareTo(LONGEST) > 0) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "what is deleted cannot be kept for " + time,
+          "the grace period cannot be " + time,
           "Give a time from 0 to 3650 days.");
     }
   }
@@ -62,7 +62,7 @@ final class Graces {
     return new RefusedException(
         ProblemCode.NOT_ALLOWED_HERE,
         why + ": a compute snapshot frees its clusters inside the image when it is deleted",
-        "Only storage snapshots can come back; export the state first if it may be needed.");
+        "Only storage snapshots can be recovered. Export the snapshot first if you may need it.");
   }
 
   /// Says of a preview that the space does not come back at once, where that is so.
@@ -73,7 +73,7 @@ final class Graces {
     return grace == 0
         ? preview
         : preview.withNote(
-            "pool '%s' keeps deleted %s for %s first, unless the delete says another time"
+            "pool '%s' keeps deleted %s for %s, unless --grace overrides that"
                 .formatted(site.row().name(), what, TimeSpan.text(Duration.ofMillis(grace))));
   }
 
@@ -128,8 +128,8 @@ final class Graces {
         .orElseThrow(() ->
             new NotFoundException(
                 ProblemCode.SNAPSHOT_NOT_FOUND,
-                "no deleted snapshot '" + found.address() + "@" + name + "' can come back",
-                "List those that can: varve snapshot list --deleted"));
+                "no deleted snapshot '" + found.address() + "@" + name + "' is recoverable",
+                "List recoverable snapshots: varve snapshot list --deleted"));
   }
 
   private static @Nullable UUID diskOf(CatalogTx tx, DeletedRow row) {

@@ -143,7 +143,7 @@ final class GuestHostImpl implements GuestHost {
       if (now != then) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
-            "disk '%s' has %d bytes now and had %d then, and its VM runs"
+            "disk '%s' has %d bytes but its snapshot has %d, and its VM is running"
                 .formatted(disk, now, then),
             "Shut the VM down, then revert it.");
       }

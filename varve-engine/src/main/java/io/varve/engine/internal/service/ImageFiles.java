@@ -137,7 +137,7 @@ final class ImageFiles {
       Path between = target.resolveSibling(target.getFileName() + PoolSite.SUFFIX);
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
-          "images of format " + spec.format().id() + " are read and not written",
+          "images of format " + spec.format().id() + " can be read but not written",
           "Export as qcow2 to %s, then convert that: varve img convert -O %s %s %s"
               .formatted(between, spec.format().id(), ShellWord.of(between), ShellWord.of(target)));
     }
@@ -147,7 +147,7 @@ final class ImageFiles {
     if (spec.compression() != null && spec.format() != LayerFormat.QCOW2) {
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
-          "a " + spec.format().id() + " file has no place for compressed clusters",
+          "a " + spec.format().id() + " file cannot contain compressed clusters",
           "Export as qcow2 (--format qcow2), or without compression.");
     }
   }
@@ -159,8 +159,8 @@ final class ImageFiles {
           && (target.startsWith(pool.path()) || real(target).startsWith(pool.path()))) {
         throw new RefusedException(
             ProblemCode.INVALID_REQUEST,
-            target + " lies inside of pool '" + pool.name() + "', where only Varve makes files",
-            "Export to another folder.");
+            target + " is inside pool '" + pool.name() + "', where only Varve may create files",
+            "Export to another directory.");
       }
     }
   }
@@ -180,7 +180,7 @@ final class ImageFiles {
     Path folder = target.getParent();
     if (folder == null || !Files.isDirectory(folder)) {
       throw new NotFoundException(
-          ProblemCode.FILE_NOT_FOUND, "there is no folder " + folder, "Make it first.");
+          ProblemCode.FILE_NOT_FOUND, "there is no directory " + folder, "Create it first.");
     }
     if (!Files.exists(target)) {
       return;
@@ -193,7 +193,7 @@ final class ImageFiles {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
           "there is a file " + target + " already",
-          "Choose another one, or allow it to be replaced (--replace).");
+          "Choose another name, or overwrite the file with --replace.");
     }
   }
 

@@ -57,14 +57,14 @@ final class IoProbe {
     if (!possible) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "this experiment cannot be made: " + spec,
+          "invalid probe parameters: " + spec,
           "Give 1 to 16384 writes of a multiple of 512 bytes, not larger than a cluster.");
     }
     if (!Files.isDirectory(folder)) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          folder + " is not a folder",
-          "The experiment needs room for scratch files: name a pool that is a folder.");
+          folder + " is not a directory",
+          "The probe needs scratch files: choose a pool that is a directory.");
     }
   }
 

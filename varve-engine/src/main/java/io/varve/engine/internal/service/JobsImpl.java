@@ -212,7 +212,7 @@ public final class JobsImpl implements Jobs {
                   throw new RefusedException(
                       ProblemCode.INVALID_REQUEST,
                       "job " + id + " is " + row.state().name().toLowerCase(Locale.ROOT),
-                      "What has ended is not resumed. Plan it anew: varve pool collect "
+                      "A finished job cannot be resumed. Queue a new one: varve pool collect "
                           + pool
                           + ".");
             });
@@ -240,8 +240,8 @@ public final class JobsImpl implements Jobs {
     if (bytesPerSecond < 0) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "a rate of " + bytesPerSecond + " bytes a second cannot be",
-          "Give a positive rate, or 0 for as fast as it can.");
+          "a rate of " + bytesPerSecond + " bytes per second is invalid",
+          "Give a positive rate, or 0 for no limit.");
     }
     return change(id, row -> row.withTerms(bytesPerSecond, row.window()));
   }
@@ -275,8 +275,8 @@ public final class JobsImpl implements Jobs {
     if (found.size() > 1) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "'" + id + "' is the beginning of " + found.size() + " jobs' ids",
-          "Write more of it.");
+          "'" + id + "' is a prefix of " + found.size() + " job ids",
+          "Give a longer prefix.");
     }
     return found.getFirst();
   }
@@ -300,7 +300,7 @@ public final class JobsImpl implements Jobs {
         row.freedBytes(),
         row.bytesPerSecond(),
         window == null ? null : JobWindow.parse(window),
-        abandoned ? "the program that ran it is gone; the next run goes on with it" : row.reason(),
+        abandoned ? "the process that ran it has exited; the next run resumes it" : row.reason(),
         Instant.ofEpochMilli(row.createdMillis()),
         row.startedMillis() == 0 ? null : Instant.ofEpochMilli(row.startedMillis()),
         row.endedMillis() == 0 ? null : Instant.ofEpochMilli(row.endedMillis()));

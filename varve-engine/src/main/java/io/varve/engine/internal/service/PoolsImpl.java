@@ -76,8 +76,8 @@ final class PoolsImpl implements Pools {
       } else if (!Files.exists(path)) {
         throw new NotFoundException(
             ProblemCode.FILE_NOT_FOUND,
-            "there is no folder or block device " + path,
-            "External storage is a place that exists: mount or attach it first.");
+            "there is no directory or block device " + path,
+            "External storage must already exist: mount or attach it first.");
       }
       PoolRow row = new PoolRow(id, spec.name(), real(path), spec.kind(), spec.profile(), 0);
       if (spec.kind() == PoolKind.VIRTUAL) {
@@ -99,7 +99,7 @@ final class PoolsImpl implements Pools {
       if (pool.name().equals(name)) {
         throw new AlreadyExistsException(
             ProblemCode.POOL_EXISTS,
-            "a pool '" + name + "' exists already, at " + pool.path(),
+            "a pool '" + name + "' already exists, at " + pool.path(),
             "Choose another name.");
       }
       if (pool.path().equals(real)) {
@@ -110,8 +110,8 @@ final class PoolsImpl implements Pools {
     if (PoolFile.isIn(path)) {
       throw new AlreadyExistsException(
           ProblemCode.POOL_EXISTS,
-          path + " is a pool already ('" + PoolFile.read(path).name() + "')",
-          "Make it known here: varve pool rescan " + ShellWord.of(path) + ".");
+          path + " is already a pool ('" + PoolFile.read(path).name() + "')",
+          "Add it to the catalog: varve pool rescan " + ShellWord.of(path) + ".");
     }
   }
 
@@ -119,8 +119,8 @@ final class PoolsImpl implements Pools {
     if (Files.exists(path) && !Files.isDirectory(path)) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          path + " is not a folder",
-          "A pool on virtual storage is a folder; a block device makes an external pool.");
+          path + " is not a directory",
+          "Virtual storage requires a directory. Use --kind external for a block device.");
     }
     Files.createDirectories(path);
     for (String part : List.of(PoolSite.LAYERS, PoolSite.INDEX)) {
@@ -183,8 +183,8 @@ final class PoolsImpl implements Pools {
     if (other) {
       throw new AlreadyExistsException(
           ProblemCode.INVALID_REQUEST,
-          "'" + name + "' is a member already, in the other role, and would vote twice",
-          "Name another machine, or remove this one from its other role first.");
+          "'" + name + "' is already a member in the other role, and would count twice",
+          "Give another machine, or remove this one from its other role first.");
     }
   }
 
@@ -241,8 +241,8 @@ final class PoolsImpl implements Pools {
       if (!site.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "pool '" + pool + "' is external storage, where Varve keeps no settings",
-            "Write it before each command: VARVE_RESERVE=10G.");
+            "pool '" + pool + "' is external storage, where Varve stores no settings",
+            "Set it for each command: VARVE_RESERVE=10G.");
       }
       site.requirePresent();
       StoreReserve own = reserve.equals(StoreReserve.USUAL) ? null : reserve;
@@ -270,7 +270,7 @@ final class PoolsImpl implements Pools {
       if (!site.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "pool '" + pool + "' is external storage, where Varve makes no layers",
+            "pool '" + pool + "' is external storage, where Varve creates no layers",
             "Choose it for each new disk there: varve disk create "
                 + pool
                 + "/NAME 10G --extended-l2.");
@@ -431,10 +431,10 @@ final class PoolsImpl implements Pools {
         VarveException why = Problems.of(e);
         throw new BusyException(
             ProblemCode.BUSY,
-            "a verb in pool '%s' was cut short, and cannot be finished: %s"
+            "an operation in pool '%s' was interrupted and cannot be completed: %s"
                 .formatted(site.row().name(), why.reason()),
             why.cure().isEmpty()
-                ? "See what is wrong: varve doctor " + site.row().name() + "."
+                ? "Check the pool: varve doctor " + site.row().name() + "."
                 : why.cure(),
             e);
       }
@@ -447,7 +447,7 @@ final class PoolsImpl implements Pools {
       throw new RefusedException(
           ProblemCode.POOL_NOT_EMPTY,
           "pool '" + site.row().name() + "' has " + Count.of(disks.size(), "disk"),
-          "Forget them too (--with-disks); their files stay.");
+          "Add --with-disks to forget them too; their files are kept.");
     }
     return true;
   }

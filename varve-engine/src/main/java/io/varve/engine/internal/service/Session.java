@@ -150,7 +150,7 @@ final class Session implements DiskSession {
               + length
               + " bytes at "
               + offset
-              + " ends outside of the disk's "
+              + " extends beyond the disk's "
               + size()
               + " bytes",
           "Stay within its size, or grow the disk first: varve disk resize.");

@@ -41,8 +41,8 @@ final class SnapshotRange {
     if (range.isEmpty()) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "'" + address + "' is no range: neither snapshot stands on the other",
-          "Name two snapshots of one branch, or each one by itself.");
+          "'" + address + "' is not a range: neither snapshot is an ancestor of the other",
+          "Give two snapshots on one branch, or list each one separately.");
     }
     return range;
   }

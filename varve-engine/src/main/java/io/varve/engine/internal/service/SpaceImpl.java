@@ -60,8 +60,8 @@ final class SpaceImpl implements Space {
       if (node < 0 || !tree.known(tree.nodes().get(node))) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
-            "what '" + full + "' takes cannot be read: it is not there, or one of its files is not",
-            "See what is wrong with its files: varve disk show " + found.address() + ".");
+            "the space of '" + full + "' cannot be determined: it or one of its files is missing",
+            "Check its files: varve disk show " + found.address() + ".");
       }
       SpaceSweep sweep = tree.sweep(node);
       Set<String> sharers = new TreeSet<>();

@@ -52,7 +52,7 @@ final class WhereViews {
               + length
               + " bytes at "
               + offset
-              + " ends outside of the disk's "
+              + " extends beyond the disk's "
               + chain.size()
               + " bytes",
           "Stay within its size.");

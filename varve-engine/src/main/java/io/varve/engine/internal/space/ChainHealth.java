@@ -72,7 +72,7 @@ public final class ChainHealth {
     try {
       return layer.id().equals(spaces.of(file).id())
           ? null
-          : "another image lies in the place of its layer " + file;
+          : "another image has replaced its layer " + file;
     } catch (ImageInUseException _) {
       // A merge on a store that is nearly full lets nobody read for a while.
       return null;

@@ -103,7 +103,7 @@ public final class DiskViews {
       Look look = new Look(said.size(), changed, said.space());
       String problem =
           said.frozen()
-              ? "it has gone on in a newer file than the books of its pool tell: varve pool rescan "
+              ? "it has a newer active layer than the pool's metadata lists: varve pool rescan "
                   + found.site().row().name()
               : missingBase(chain.getLast());
       return view(found, family, file, inside, look, problem);
@@ -125,7 +125,7 @@ public final class DiskViews {
   private static @Nullable String missingBase(LayerRow lowest) {
     return lowest.parent() == null
         ? null
-        : "its base " + PoolSite.fileName(lowest.parent()) + " is missing";
+        : "its backing file " + PoolSite.fileName(lowest.parent()) + " is missing";
   }
 
   /// What the file of an active layer says.

@@ -93,7 +93,7 @@ public record StateFolder(Path root, Path like) {
         return;
       }
       if (i == MOST_COPIES) {
-        throw new IOException(file.file() + " changes while it is copied");
+        throw new IOException(file.file() + " changed while it was copied");
       }
     }
   }

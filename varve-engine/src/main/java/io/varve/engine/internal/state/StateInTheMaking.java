@@ -75,7 +75,7 @@ public final class StateInTheMaking {
       folder.seal(record.sealed(reached, kept));
     } catch (IOException e) {
       troubles.add(
-          "Nothing but the disks could be kept of this state: %s.".formatted(e.getMessage()));
+          "Only the disks of this snapshot were saved: %s.".formatted(e.getMessage()));
     }
   }
 
@@ -84,7 +84,7 @@ public final class StateInTheMaking {
       folder.add(record.id(), file);
       kept.add(file);
     } catch (IOException e) {
-      troubles.add("%s could not be kept: %s.".formatted(file.file(), e.getMessage()));
+      troubles.add("%s could not be saved: %s.".formatted(file.file(), e.getMessage()));
     }
   }
 
@@ -92,7 +92,7 @@ public final class StateInTheMaking {
     try {
       folder.complete(record.id());
     } catch (IOException e) {
-      troubles.add("The notes on this state have no name yet: %s.".formatted(e.getMessage()));
+      troubles.add("The VM state of this snapshot is incomplete: %s.".formatted(e.getMessage()));
     }
   }
 

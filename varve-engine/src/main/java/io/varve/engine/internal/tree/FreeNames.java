@@ -39,7 +39,7 @@ public final class FreeNames {
     if (taken) {
       throw new AlreadyExistsException(
           ProblemCode.SNAPSHOT_EXISTS,
-          "a snapshot '" + found.address() + "@" + name + "' exists already",
+          "a snapshot '" + found.address() + "@" + name + "' already exists",
           cure);
     }
   }

@@ -38,7 +38,7 @@ public final class Layers {
             new DamagedException(
                 ProblemCode.LAYER_MISSING,
                 "the active layer of disk '" + disk.name() + "' is missing",
-                "See the way on: varve doctor."));
+                "For the fix, run: varve doctor."));
   }
 
   public static LayerRow require(CatalogTx tx, UUID layer) {
@@ -59,7 +59,7 @@ public final class Layers {
             new DamagedException(
                 ProblemCode.DISK_NOT_FOUND,
                 "disk " + disk + " is not in the catalog",
-                "Bring the books up to the files: varve doctor --fix."));
+                "Rebuild the metadata from the files: varve doctor --fix."));
   }
 
   /// A layer and all that it stands on, as the catalog has them, the newest first.
@@ -90,7 +90,7 @@ public final class Layers {
     return new DamagedException(
         ProblemCode.LAYER_MISSING,
         "layer " + layer + " is not in the catalog",
-        "Bring the books up to the files: varve doctor --fix.");
+        "Rebuild the metadata from the files: varve doctor --fix.");
   }
 
   /// The row of the name that a frozen layer has.

@@ -33,7 +33,7 @@ public final class Policy {
   public static void require(Context context, PoolSite site, Verb verb) {
     Verdict verdict = context.<Map<Verb, Verdict>>read(tx -> verdicts(tx, site.row())).get(verb);
     if (verdict == null || !verdict.allowed()) {
-      String reason = verdict == null ? "there is no such verb" : verdict.reason();
+      String reason = verdict == null ? "there is no such operation" : verdict.reason();
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "no " + verb.words() + " in pool '" + site.row().name() + "': " + reason,

@@ -39,8 +39,7 @@ public final class Resolver {
     return new NotFoundException(
         ProblemCode.POOL_NOT_FOUND,
         "there is no pool '" + name + "'",
-        "List the pools: varve pool list. One whose folder is there comes back with: varve pool"
-            + " rescan FOLDER.");
+        "List the pools: varve pool list. To add an existing pool directory: varve pool rescan FOLDER.");
   }
 
   /// A short name means the original where the others of that name are copies of it.
@@ -53,7 +52,7 @@ public final class Resolver {
     throw new InvalidRequestException(
         ProblemCode.AMBIGUOUS_DISK,
         "a disk '" + address.disk() + "' is in " + named.size() + " pools",
-        "Say which one: "
+        "Specify one: "
             + named.stream().map(Found::address).collect(Collectors.joining(" or "))
             + ".");
   }
@@ -99,8 +98,7 @@ public final class Resolver {
     return new NotFoundException(
         ProblemCode.DISK_NOT_FOUND,
         "there is no disk '" + address.diskOnly() + "'",
-        "List the disks: varve disk list; or with --deleted those that can come back. One whose"
-            + " files are in a pool comes back with: varve pool rescan POOL.");
+        "List the disks: varve disk list (--deleted shows recoverable ones). If its files are in a pool: varve pool rescan POOL.");
   }
 
   public static NotFoundException noSnapshot(DiskAddress address) {
@@ -122,7 +120,7 @@ public final class Resolver {
       throw new InvalidRequestException(
           ProblemCode.INVALID_ADDRESS,
           "'" + address + "' names a disk, expected a snapshot",
-          "Write disk@snapshot.");
+          "Use disk@snapshot.");
     }
     return name;
   }

@@ -56,7 +56,7 @@ public final class Standing {
                 + site.file(layer)
                 + " is missing, and the disk cannot be read"
                 + " without it",
-            "Put it back. If it is lost, see the way on: varve doctor " + site.row().name() + ".");
+            "Restore the file. If it is lost, run: varve doctor " + site.row().name() + ".");
       }
     }
   }

@@ -98,14 +98,14 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     }
     if (names.stream().distinct().count() < names.size()) {
       throw new AlreadyExistsException(
-          ProblemCode.DISK_EXISTS, "the names of the new disks are not all different", "");
+          ProblemCode.DISK_EXISTS, "the names of the new disks are not unique", "");
     }
   }
 
   public static AlreadyExistsException diskExists(PoolSite site, String name) {
     return new AlreadyExistsException(
         ProblemCode.DISK_EXISTS,
-        "a disk '" + site.row().name() + "/" + name + "' exists already",
+        "a disk '" + site.row().name() + "/" + name + "' already exists",
         "Choose another name, or delete it first.");
   }
 

@@ -98,8 +98,7 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
         changed.punches
             ? List.of()
             : List.of(
-                "the store cannot punch holes: only the index went, the freed clusters wait inside"
-                    + " the file for reuse");
+                "the storage cannot punch holes, so the freed clusters stay in the image for reuse");
     long punched = changed.freed.punchedBytes();
     return new DeleteOutcome(
         How.FREED_IN_FILE,

@@ -72,10 +72,10 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
     long freed = run(site, disk.family(), deleted).freed();
     List<String> notes = new ArrayList<>();
     if (!fate.kept.isEmpty()) {
-      notes.add("stay for clones that read them: " + Count.of(fate.kept.size(), "retired layer"));
+      notes.add("kept for dependent clones: " + Count.of(fate.kept.size(), "retired layer"));
     }
     if (waiting > 0) {
-      notes.add(Count.of(waiting, "deleted snapshot") + " of it cannot come back any more");
+      notes.add(Count.of(waiting, "deleted snapshot") + " of it can no longer be recovered");
     }
     return new DeleteOutcome(
         fate.kept.isEmpty() ? How.REMOVED : How.RETIRED, freed, 0, 0, 0, true, 0, List.of(), notes);
@@ -111,13 +111,13 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
       if (layer.role() == NodeRole.ACTIVE && own.role() != VarveIdentity.Role.ACTIVE) {
         throw new DamagedException(
             ProblemCode.FROZEN,
-            file + " is frozen, but the catalog has it as a disk's active layer",
-            "Bring the books up to the files first: varve pool rescan " + site.row().name() + ".");
+            file + " is frozen, but the metadata lists it as an active layer",
+            "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
       }
     } catch (WrongFormatException e) {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
-          file + " lies where the disk has a layer, and is no image",
+          file + " should be a layer of the disk, but is not an image",
           "Move it away, then delete the disk.",
           e);
     } catch (ImageException _) {

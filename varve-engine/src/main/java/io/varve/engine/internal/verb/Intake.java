@@ -73,7 +73,7 @@ public final class Intake {
   private static RefusedException inArchive(ImportSpec spec, String reason, Exception why) {
     return new RefusedException(
         ProblemCode.IMPORT_REFUSED,
-        "an image in the archive cannot be read in its place: " + reason,
+        "an image in the archive cannot be read in place: " + reason,
         "Unpack it, and import the disk: tar -xf " + ShellWord.of(spec.file()),
         why);
   }
@@ -110,14 +110,14 @@ public final class Intake {
     if (image.size() == 0) {
       throw new RefusedException(
           ProblemCode.IMPORT_REFUSED,
-          spec.file() + " tells of no data: its disk is empty",
+          spec.file() + " contains no data: its disk is empty",
           COPY_AGAIN);
     }
     Optional<String> lost = ForeignCheck.cutShort(image);
     if (lost.isPresent()) {
       throw new RefusedException(
           ProblemCode.IMPORT_REFUSED,
-          "the image is cut short: " + lost.get(),
+          "the image is truncated: " + lost.get(),
           spec.whole() ? saved(spec.file()) : COPY_AGAIN);
     }
   }
@@ -137,25 +137,23 @@ public final class Intake {
           case ImageInUseException _ -> null;
           case EncryptionException _ -> decrypted(format, image);
           case UnsupportedImageException _ when reason.contains(DATA_FILE) ->
-              "Make one image of it, and import that: " + converted("qcow2", image);
+              "Convert it to a standalone image, and import that: " + converted("qcow2", image);
           case BackingChainException _ when !PARENTS.contains(format) ->
-              "If you trust it, make one image of the chain, and import that: "
+              "If you trust it, convert the chain to a standalone image, and import that: "
                   + converted(format, image);
           case WrongFormatException _ ->
-              "Import a copy: varve disk import POOL/NAME %s; it tells what the file is."
+              "Import a copy: varve disk import POOL/NAME %s; it detects the format."
                   .formatted(ShellWord.of(image));
           case BackingChainException _ when reason.contains("none may be opened here") ->
-              "Add --format %s, if you trust it: files beside it that it names are read then."
+              "If you trust it, add --format %s; the files that it refers to are then read."
                   .formatted(format);
           case BackingChainException _ ->
-              "Shut the VM down, copy all of its files into one folder, and import the same one"
-                  + " again.";
+              "Shut the VM down, copy all of its files into one directory, and import the same file again.";
           case UnsupportedImageException _ when reason.contains("replayed") ->
-              "Shut its VM down. Then let the log be replayed, which changes the file: qemu-img"
-                  + " check -r all "
+              "Shut its VM down. Then replay the log, which modifies the file: qemu-img check -r all "
                   + ShellWord.of(image);
           case UnsupportedImageException _ ->
-              "Have the program that made it export it as a plain VMDK, VHD, VHDX or VDI.";
+              "Export it from the program that created it as a plain VMDK, VHD, VHDX or VDI.";
           default -> PART_OF_VMDK.matcher(image.toString()).matches() ? ofPart(image) : COPY_AGAIN;
         };
     // What the library advises is for programs that cannot name a command.
@@ -167,15 +165,14 @@ public final class Intake {
 
   private static String ofPart(Path image) {
     String whole = PART_OF_VMDK.matcher(image.toString()).replaceFirst("$1.vmdk");
-    return "It is a part of a VMDK. Copy the VM's other files beside it, and import the one that"
-        + " names them: varve disk import POOL/NAME "
+    return "It is one part of a VMDK. Copy the VM's other files to the same directory, and import the descriptor: varve disk import POOL/NAME "
         + ShellWord.of(whole);
   }
 
   /// A new image has what can be read of the old one, and zeros in the place of the rest.
   private static String saved(Path file) {
     return COPY_AGAIN
-        + " If there is no better copy, save what can be read, and import that: qemu-img convert"
+        + " If there is no better copy, salvage what is readable, and import that: qemu-img convert"
         + " --salvage -O qcow2 %s %s"
             .formatted(ShellWord.of(file), ShellWord.of(beside(file, ".saved.qcow2")));
   }
@@ -206,7 +203,7 @@ public final class Intake {
       String disk = layer.identity().get().diskName();
       throw new RefusedException(
           ProblemCode.IMPORT_REFUSED,
-          "%s is a part of Varve's disk '%s', and stands on others".formatted(image, disk),
+          "%s is a layer of the Varve disk '%s', and has backing files".formatted(image, disk),
           "Copy the whole disk: varve clone full POOL/%s POOL/NEW-NAME".formatted(disk));
     }
     if (layer.backing().isPresent()) {
@@ -216,7 +213,7 @@ public final class Intake {
               + " names a backing file ("
               + layer.backing().get().name()
               + "), which is not followed",
-          "If you trust it, take the whole chain: varve disk adopt POOL/NAME %s; or make one image of"
+          "If you trust it, adopt the whole chain: varve disk adopt POOL/NAME %s; or flatten"
                   .formatted(ShellWord.of(image))
               + " it, and import that: "
               + converted("qcow2", image));
@@ -243,7 +240,7 @@ public final class Intake {
             .orElse("no details");
     throw new RefusedException(
         ProblemCode.IMPORT_REFUSED,
-        "%s is damaged or cut short: %s, the first is: %s"
+        "%s is damaged or truncated: %s, the first is: %s"
             .formatted(
                 image, Count.of(report.corruptions() + report.checkErrors(), "error"), first),
         saved(image));

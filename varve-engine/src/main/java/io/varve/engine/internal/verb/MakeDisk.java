@@ -86,10 +86,8 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
     if (device && !formatDevice) {
       throw new RefusedException(
           ProblemCode.FILE_EXISTS,
-          "this would overwrite what the block device " + site.root() + " holds",
-          ("Make an empty disk of it: varve disk create %1$s SIZE --format-device; or put an image"
-                  + " there (qemu-img convert -O qcow2 IMAGE %2$s), and take that: varve disk"
-                  + " register %1$s %2$s.")
+          "this would overwrite the content of the block device " + site.root(),
+          ("To create an empty disk on it: varve disk create %1$s SIZE --format-device; or write an image to it (qemu-img convert -O qcow2 IMAGE %2$s), and register that: varve disk register %1$s %2$s.")
               .formatted(site.row().name() + "/" + name, ShellWord.of(site.root())));
     }
     String file =
@@ -123,7 +121,7 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
       if (plan.inPlace && !tx.disksOfPool(pool).isEmpty()) {
         throw new AlreadyExistsException(
             ProblemCode.DISK_EXISTS,
-            "the pool is one block device, and it holds a disk already",
+            "the pool is a single block device, which already holds a disk",
             "Delete that disk first.");
       }
     });
@@ -131,7 +129,7 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
           "there is a file " + plan.path() + " already",
-          "Move it away, or take it as the disk: varve disk register "
+          "Move it away, or register it as the disk: varve disk register "
               + plan.site.row().name()
               + "/NAME "
               + ShellWord.of(plan.path())
@@ -177,8 +175,8 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
     } catch (FileAlreadyExistsException e) {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
-          plan.path() + " was put there by another program while the disk was made",
-          "Choose another name for the disk, or take that file: varve disk register "
+          plan.path() + " was created by another program at the same time",
+          "Choose another name for the disk, or register that file: varve disk register "
               + plan.site.row().name()
               + "/NAME "
               + ShellWord.of(plan.path())

@@ -81,8 +81,8 @@ public final class RegisterImage extends ListedVerb<RegisterImage.Registered> {
     if (!real.startsWith(site.root().toRealPath())) {
       throw new RefusedException(
           ProblemCode.IMPORT_REFUSED,
-          real + " lies outside of the pool's place " + site.root(),
-          "Register it in a pool made for its folder, or import a copy of it.");
+          real + " is outside the pool's location " + site.root(),
+          "Register it in a pool for its directory, or import a copy of it.");
     }
   }
 
@@ -94,7 +94,7 @@ public final class RegisterImage extends ListedVerb<RegisterImage.Registered> {
       for (LayerRow layer : tx.layersOfPool(site.row().id())) {
         if (layer.file().equals(real.toString())) {
           throw new AlreadyExistsException(
-              ProblemCode.DISK_EXISTS, real + " is a disk of this pool already", "");
+              ProblemCode.DISK_EXISTS, real + " is already a disk of this pool", "");
         }
       }
     });

@@ -93,8 +93,8 @@ public final class Resize extends ListedVerb<Resize.Resized> {
                 + layer.size()
                 + " bytes; with "
                 + newSize
-                + " it would lose what lies behind",
-            "Shrink the file system inside first, then allow it (--shrink).");
+                + " it would lose the data beyond the new size",
+            "Shrink the guest's file system first, then add --shrink.");
       }
       Path file = found.site().file(active);
       long taken = l1Bytes(layer.info(), newSize) - l1Bytes(layer.info(), layer.size());

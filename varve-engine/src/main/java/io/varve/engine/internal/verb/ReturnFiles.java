@@ -103,7 +103,7 @@ public final class ReturnFiles {
       throw new BusyException(
           ProblemCode.BUSY,
           file + " belongs to the VM's state, and another program has it open",
-          "End the program that has it open, then try again.");
+          "Stop the program that has it open, then try again.");
     }
   }
 

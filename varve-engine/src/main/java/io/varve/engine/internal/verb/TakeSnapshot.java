@@ -243,11 +243,11 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   /// An import takes an image that stands alone.
   private static String cureOfComputeSnapshots(Qcow2Info info, String address) {
     String delete =
-        "Delete them, if you need them no more: varve snapshot delete %s@NAME".formatted(address);
+        "Delete them if you no longer need them: varve snapshot delete %s@NAME".formatted(address);
     return info.backing().isEmpty()
         ? delete
-            + ". Or import the image as another disk, which makes storage snapshots of them, while"
-            + " its VM is down: varve disk import POOL/NEW-NAME \"$(varve disk path %s)\"."
+            + ". Or import the image as another disk, which converts them to storage snapshots, while"
+            + " its VM is off: varve disk import POOL/NEW-NAME \"$(varve disk path %s)\"."
                 .formatted(address)
         : delete + ".";
   }

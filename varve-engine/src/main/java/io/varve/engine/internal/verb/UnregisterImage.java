@@ -49,8 +49,8 @@ public final class UnregisterImage extends ListedVerb<UnregisterImage.Unregister
           ProblemCode.NOT_ALLOWED_HERE,
           "pool '"
               + site.row().name()
-              + "' is virtual storage, whose files Varve has made itself and names in its own way",
-          "Export the disk to a file of its own, then delete it.");
+              + "' is virtual storage, where a disk consists of several files that Varve manages",
+          "Export the disk to a standalone image, then delete it.");
     }
     Path file = site.file(Layers.active(context, disk));
     if (Files.exists(file)) {

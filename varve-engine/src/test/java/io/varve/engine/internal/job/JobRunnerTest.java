@@ -283,7 +283,7 @@ final class JobRunnerTest {
         });
     JobView left = jobs.await(List.of(id), Duration.ofSeconds(3)).getFirst();
     assertThat(left.state()).isEqualTo(JobState.WAITING);
-    assertThat(left.reason()).contains("nobody waited");
+    assertThat(left.reason()).contains("timed out");
 
     work =
         fake(_ -> {
@@ -387,7 +387,7 @@ final class JobRunnerTest {
         fake(_ -> {
           throw new CancellationException("enough");
         });
-    assertThatThrownBy(() -> jobs.run(id)).hasMessageContaining("stopped on request");
+    assertThatThrownBy(() -> jobs.run(id)).hasMessageContaining("cancelled on request");
     assertThat(jobs.show(id).state()).isEqualTo(JobState.QUEUED);
   }
 
