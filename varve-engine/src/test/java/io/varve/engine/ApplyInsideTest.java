@@ -161,7 +161,7 @@ final class ApplyInsideTest {
     byte[] stream = stream("d@s1", "d@s2");
     assertThatThrownBy(() -> apply(Arrays.copyOf(stream, stream.length - 1)))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("ends early");
+        .hasMessageContaining("truncated");
     copy.write("d", 5 * BLOCK, 9, BLOCK);
     snapshot(copy, "x");
     assertThatThrownBy(() -> apply(copy.varve, stream, ApplySpec.USUAL.withTrustBase("x")))

@@ -169,7 +169,7 @@ final class ApplyTest {
     byte[] stream = stream("d@s1", "d@s2");
     assertThatThrownBy(() -> apply(Arrays.copyOf(stream, stream.length - 1)))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("ends early");
+        .hasMessageContaining("truncated");
     stream[stream.length / 2] ^= 1;
     assertThatThrownBy(() -> apply(stream)).isInstanceOf(DamagedException.class);
     assertThat(copy.layerFiles()).isEqualTo(files);

@@ -5,7 +5,7 @@ package io.varve.ffi;
 /// `asm-generic/errno.h`; the same on x86_64 and aarch64).
 public enum Errno {
   EPERM(1, "operation not permitted"),
-  ENOENT(2, "no such file or folder"),
+  ENOENT(2, "no such file or directory"),
   EINTR(4, "interrupted"),
   EIO(5, "input/output error of the device"),
   ENXIO(6, "no such device or address"),
@@ -18,8 +18,8 @@ public enum Errno {
   EEXIST(17, "exists already"),
   EXDEV(18, "on different file systems"),
   ENODEV(19, "no such device"),
-  ENOTDIR(20, "a part of the path is not a folder"),
-  EISDIR(21, "is a folder"),
+  ENOTDIR(20, "a path component is not a directory"),
+  EISDIR(21, "is a directory"),
   EINVAL(22, "invalid argument"),
   ENFILE(23, "too many open files in the system"),
   EMFILE(24, "too many open files in this process"),
@@ -36,7 +36,7 @@ public enum Errno {
   EOVERFLOW(75, "value too large"),
   EOPNOTSUPP(95, "not supported by the file system"),
   ETIMEDOUT(110, "timed out"),
-  ESTALE(116, "stale file handle: the file is gone from its server"),
+  ESTALE(116, "stale file handle"),
   EREMOTEIO(121, "remote input/output error"),
   EDQUOT(122, "disk quota exceeded"),
   /// Any number that is not in this list.

@@ -77,7 +77,7 @@ class FdTest {
     Path link = Files.createSymbolicLink(folder.resolve("l"), file);
     assertErrno(Errno.ELOOP, "open", () -> Fd.open(link, 0, OpenFlag.NO_FOLLOW));
     assertThatThrownBy(() -> Fd.open(folder.resolve("missing"), 0))
-        .hasMessage("open: no such file or folder (ENOENT)");
+        .hasMessage("open: no such file or directory (ENOENT)");
   }
 
   @Test

@@ -87,7 +87,7 @@ class ApiRequestTest {
     try (ServerBed bed = new ServerBed(folder)) {
       for (String body : List.of("{", "{\"a\":NaN}", "{/**/}", "[}")) {
         assertThat(bed.call("POST", "/api/v1/exports", body).body())
-            .containsPattern("\"this is no JSON: see line 1, column \\d+\"");
+            .containsPattern("\"invalid JSON: see line 1, column \\d+\"");
       }
       for (String body : List.of("[".repeat(2000), "9".repeat(30))) {
         assertThat(bed.call("POST", "/api/v1/exports", body).body())
@@ -107,7 +107,7 @@ class ApiRequestTest {
       };
       for (String[] each : relative) {
         assertThat(bed.call("POST", "/api/v1" + each[0], each[1]).body())
-            .contains("\"status\":400", "needs a full path");
+            .contains("\"status\":400", "must be an absolute path");
       }
     }
   }

@@ -61,7 +61,7 @@ class ForcedDetachIT {
 
   private void assertRefused(String name) {
     assertThatThrownBy(() -> connect(name).close())
-        .hasMessageContaining("taken from process " + ProcessHandle.current().pid());
+        .hasMessageContaining("since process " + ProcessHandle.current().pid());
   }
 
   @ParameterizedTest

@@ -46,7 +46,7 @@ class KilledServerIT {
         client.run("write -P 78 128k 4k");
         first.kill();
         try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
-          assertThat(next.said).anyMatch(line -> line.contains("put back"));
+          assertThat(next.said).anyMatch(line -> line.contains("replayed"));
           client.run("read -P 0 64k 64k");
           client.run("read -P 1 0 64k");
           client.run("read -P 78 128k 4k");
@@ -73,7 +73,7 @@ class KilledServerIT {
         client.run("write -P 5 1M 8M");
         first.kill();
         try (ServerProcess next = new ServerProcess(bed.home, small.root())) {
-          assertThat(next.said).anyMatch(line -> line.startsWith("p/a: put back"));
+          assertThat(next.said).anyMatch(line -> line.startsWith("p/a: replayed"));
           client.run("read -P 5 1M 8M");
           client.end();
         }
@@ -99,7 +99,7 @@ class KilledServerIT {
         vm.run("write -P 5 0 512");
       }
       try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
-        assertThat(next.said).anyMatch(line -> line.contains("left out"));
+        assertThat(next.said).anyMatch(line -> line.contains("discarded"));
       }
       assertThat(bed.read("a", 0)).isEqualTo(5);
     }

@@ -67,7 +67,7 @@ class PutBackIT {
   private void requirePutBack() throws IOException {
     log.clear();
     assertThat(putBack(log::add)).isTrue();
-    assertThat(log).singleElement().asString().startsWith("p/a: put back");
+    assertThat(log).singleElement().asString().startsWith("p/a: replayed");
     assertThat(bed.read("a", 0)).isEqualTo(3);
   }
 
@@ -111,7 +111,7 @@ class PutBackIT {
 
     assertThat(putBack(log::add)).isTrue();
 
-    assertThat(log.getLast()).contains("left out");
+    assertThat(log.getLast()).contains("discarded");
     assertThat(bed.read("a", 0)).isEqualTo(5);
   }
 }

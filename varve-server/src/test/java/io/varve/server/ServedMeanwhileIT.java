@@ -36,7 +36,7 @@ class ServedMeanwhileIT {
   void onlyDisksThatLackWritesWait() throws Exception {
     try (ServerBed bed = new ServerBed(folder)) {
       killWithUnflushedWrites(bed);
-      Future<DiskServer> next = aside(() -> bed.logging(holdingAt("p/large: put back")));
+      Future<DiskServer> next = aside(() -> bed.logging(holdingAt("p/large: replayed")));
       held.join();
       Future<String> waiting = aside(() -> run(bed, "largest", "read -P 3 0 256k"));
       try {
@@ -80,7 +80,7 @@ class ServedMeanwhileIT {
         assertThat(DiskHost.of(impatient).hasUnfinishedVerb(at("small"))).isFalse();
         Consumer<String> log =
             line -> {
-              if (line.startsWith("p/largest: put back")) {
+              if (line.startsWith("p/largest: replayed")) {
                 released.complete(true);
               }
             };

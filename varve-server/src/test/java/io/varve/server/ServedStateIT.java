@@ -91,7 +91,7 @@ class ServedStateIT {
   void whatCannotBeReachedIsRefusedWithACure() throws IOException {
     try (QemuGuest guest = start()) {
       bed.verbs.vms().add("vm", "qmp:" + guest.monitor(0));
-      requireRefused(new VmSnapshotSpec(false, true), "Leave --memory out");
+      requireRefused(new VmSnapshotSpec(false, true), "Omit --memory");
       requireRefused(new VmSnapshotSpec(true, false), "Let the VM run");
       bed.verbs.vms().remove("vm");
       bed.verbs.vms().add("vm", "serve:" + bed.sockets.resolve(ServeLink.SOCKET) + "#p/a");

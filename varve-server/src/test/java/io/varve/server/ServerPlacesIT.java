@@ -128,7 +128,7 @@ class ServerPlacesIT {
       first.kill();
       Path other = Files.createDirectories(folder.resolve("other"));
       try (ServerProcess next = new ServerProcess(bed.home, other)) {
-        assertThat(next.said).anyMatch(line -> line.contains("put back"));
+        assertThat(next.said).anyMatch(line -> line.contains("replayed"));
         assertThat(bed.read("a", 64 << 10)).isEqualTo(7);
       }
     }

@@ -235,7 +235,7 @@ class InsideCommandsTest {
     assertThatThrownBy(() -> running.detach("a", false))
         .isInstanceOf(NotFoundException.class)
         .hasMessageContaining("'p/a' was not attached by that name")
-        .hasMessageContaining("as a part of: p.");
+        .hasMessageContaining("as part of: p.");
     assertThatThrownBy(() -> running.attach("p/*")).hasMessageContaining("varve serve 'p/*'");
     assertThat(running.detach("p/a?*", false)).isEmpty();
     assertThat(running.detach("p", false)).isEmpty();
@@ -314,7 +314,7 @@ class InsideCommandsTest {
   @Test
   void aRefusalNamesTheFormThatItsFieldTakes() throws IOException {
     assertThat(post("/pools/p/disks/a/clones", Map.of("name", "p/b"), 400))
-        .containsEntry("cure", "Give the name of the disk alone.");
+        .containsEntry("cure", "Give only the name of the disk.");
     assertThat(post("/vms", Map.of("name", "web", "address", "web"), 400).get("cure").toString())
         .contains("libvirt:DOMAIN");
   }

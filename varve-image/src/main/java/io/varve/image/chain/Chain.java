@@ -346,7 +346,7 @@ public final class Chain implements Closeable {
       Path active = layers.now().topPath();
       if (base != null && !base.equals(active)) {
         throw new BackingChainException(
-            "%s: it is to lie on %s, but the disk has gone on to %s"
+            "%s: its backing file is %s, but the active layer is now %s"
                 .formatted(next.name(), base, active));
       }
       return layers.putOnTop(next, path);

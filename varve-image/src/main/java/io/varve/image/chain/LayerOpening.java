@@ -160,7 +160,7 @@ final class LayerOpening {
           .layer(true)
           .notices()
           .accept(
-              "%s: frozen, but not closed in order: %s; a check finds what it holds for nothing"
+              "%s: frozen, but not closed cleanly: %s; a check finds its leaked clusters"
                   .formatted(slot.name(), e));
     }
     try {
@@ -178,7 +178,7 @@ final class LayerOpening {
       Path named = base == null ? null : options.gate().admit(overlay, base);
       if (named == null || !FileKey.of(named).equals(FileKey.of(active))) {
         throw new BackingChainException(
-            "%s: it is to lie on %s, but names %s as its base"
+            "%s: it must be backed by %s, but its backing file is %s"
                 .formatted(overlay, active, named == null ? "nothing" : named));
       }
       return layer;

@@ -132,7 +132,7 @@ public interface OpenGate {
         }
       }
       throw new BackingChainException(
-          "%s: the backing file '%s' lies outside of %s, where files named by an image may be opened"
+          "%s: the backing file '%s' is outside %s, the only location that images may refer to"
               .formatted(layer, base.name(), allowed));
     };
   }
@@ -160,7 +160,7 @@ public interface OpenGate {
 
   private static BackingChainException missing(Path layer, BackingReference base, Path target) {
     return new BackingChainException(
-        "%s: the backing file '%s' is missing, looked at %s; put it back, or name the right one with"
+        ("%s: the backing file '%s' is missing, looked at %s; restore it, or name the" + " right one with")
                 .formatted(layer, base.name(), target)
             + " a rebase");
   }

@@ -96,7 +96,7 @@ final class Reopener {
 
   static BackingChainException missing(Path path, Path namedBy, IOException cause) {
     return new BackingChainException(
-        "%s: its backing file %s is missing; put it back, or name the right one with a rebase"
+        "%s: its backing file %s is missing; restore it, or name the right one with a rebase"
             .formatted(namedBy, path),
         cause);
   }
@@ -108,7 +108,7 @@ final class Reopener {
     boolean same = found.equals(before);
     if (!same && (!found.key().equals(before.key()) || (layerId != null && !layerId.equals(id)))) {
       throw new BackingChainException(
-          "%s: its backing file %s was replaced while the chain was open; put the right file back and"
+          ("%s: its backing file %s was replaced while the chain was open; restore the" + " right file and")
                   .formatted(namedBy, path)
               + " open the disk again");
     }

@@ -119,7 +119,7 @@ public final class DiffReader {
       throw bad("the checksum of the whole stream does not match");
     }
     if (in.read() >= 0) {
-      throw bad("it goes on behind its end");
+      throw bad("it has data after its end");
     }
     result = header.digestFollows() ? digest : null;
     ended = true;
@@ -150,7 +150,7 @@ public final class DiffReader {
     crc.reset();
     crc.update(record, 0, behind);
     if ((int) crc.getValue() != head.getInt(behind)) {
-      throw bad("a record's checksum does not match: the stream was damaged on its way");
+      throw bad("a record's checksum does not match: the stream was damaged in transit");
     }
     position += behind + DiffFrame.CRC;
     return length;
@@ -160,12 +160,12 @@ public final class DiffReader {
     int got = in.readNBytes(record, at, length);
     if (got < length) {
       throw first && got == 0
-          ? new DiffStreamException("the input is empty, expected the stream of a difference")
-          : bad("it ends early: the sender was cut short");
+          ? new DiffStreamException("the input is empty, expected a diff stream")
+          : bad("it is truncated: the sender was interrupted");
     }
   }
 
   private DiffStreamException bad(String why) {
-    return new DiffStreamException("the stream is not in order at byte " + position + ": " + why);
+    return new DiffStreamException("the stream is invalid at byte " + position + ": " + why);
   }
 }

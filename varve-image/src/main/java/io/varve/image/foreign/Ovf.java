@@ -65,7 +65,7 @@ public final class Ovf {
       throws IOException {
     if (entry.length() > ova.size() - entry.offset()) {
       throw new CorruptImageException(
-          "%s is cut short, in '%s'. Copy it again from its source and compare checksums."
+          "%s is truncated, in '%s'. Copy it again from its source and compare checksums."
               .formatted(ova.name(), name));
     }
     return entry;

@@ -82,7 +82,7 @@ final class QcowLayer extends ForeignLayer {
     require(header.getInt(36) >>> 1 == 0, file, "invalid encryption method in qcow header");
     long tables = size >>> (clusters + entries);
     require(size > 0 && tables < Integer.MAX_VALUE / Long.BYTES, file, "Image too large");
-    require(isPlace(header.getLong(40)), file, "the L1 table lies behind all files");
+    require(isPlace(header.getLong(40)), file, "the offset of the L1 table is out of range");
   }
 
   private static void require(boolean holds, Storage file, String words) throws IOException {
@@ -120,7 +120,7 @@ final class QcowLayer extends ForeignLayer {
     long index = at >>> (clusterBits + tableBits);
     long second = table.int64(tableOffset + index * Long.BYTES);
     if (!isPlace(second)) {
-      throw Refused.invalid(storage(), "the L2 table of guest offset " + at + " lies nowhere");
+      throw Refused.invalid(storage(), "the L2 table of guest offset " + at + " has an invalid offset");
     }
     return second;
   }
@@ -154,7 +154,7 @@ final class QcowLayer extends ForeignLayer {
       return new LayerExtent(at, part, ExtentKind.COMPRESSED, packedAt(entry));
     }
     if (!isPlace(entry)) {
-      throw Refused.invalid(storage(), "the cluster of guest offset " + at + " lies nowhere");
+      throw Refused.invalid(storage(), "the cluster of guest offset " + at + " has an invalid offset");
     }
     return new LayerExtent(at, part, ExtentKind.DATA, entry + in);
   }

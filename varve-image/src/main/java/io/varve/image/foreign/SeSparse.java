@@ -125,7 +125,7 @@ record SeSparse(
     }
     long number = entry >>> 48 & 0xfff | (entry & 0xffff_ffff_ffffL) << 12;
     if (number > MOST_SECTORS) {
-      throw damaged("its grain " + grain + " lies beyond all limits");
+      throw damaged("its grain " + grain + " is out of range");
     }
     return new LayerExtent(at, part, ExtentKind.DATA, grains + number * GRAIN + in % GRAIN);
   }

@@ -122,7 +122,7 @@ final class VhdxLayer extends GrowingLayer {
       return;
     }
     if (offset < 0 || offset > file - BITMAP) {
-      throw Refused.invalid(storage(), "a bitmap of the VHDX lies behind the end of the file");
+      throw Refused.invalid(storage(), "a bitmap of the VHDX is beyond the end of the file");
     }
     regions.requireFree(offset, BITMAP);
   }

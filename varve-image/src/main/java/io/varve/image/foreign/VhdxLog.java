@@ -76,7 +76,7 @@ final class VhdxLog {
     if (Long.compareUnsigned(length, Math.ceilDiv(file.size(), SECTOR) * SECTOR) > 0) {
       throw Refused.invalid(
           file,
-          "the file has %d bytes, and had %s when the log of the VHDX was written: it was cut short"
+          ("the file has %d bytes, and had %s when the log of the VHDX was written: it" + " is truncated")
               .formatted(file.size(), Long.toUnsignedString(length)));
     }
     for (long at : run) {
@@ -114,7 +114,7 @@ final class VhdxLog {
   private Map<Long, Long> validEntries() throws IOException {
     Map<Long, Long> found = new HashMap<>();
     if (header.logOffset() < MEGABYTE || header.logOffset() % MEGABYTE != 0) {
-      throw Refused.invalid(file, "the log of the VHDX lies at no multiple of 1 MiB");
+      throw Refused.invalid(file, "the log of the VHDX is not aligned to 1 MiB");
     }
     if (header.logVersion() != 0) {
       throw Refused.invalid(file, "the log of the VHDX has an unknown version");

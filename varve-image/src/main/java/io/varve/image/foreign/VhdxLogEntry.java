@@ -48,7 +48,7 @@ final class VhdxLogEntry {
       long offset = unit.getLong(from + 16);
       long length = zero ? unit.getLong(from + 8) : VhdxLog.UNIT;
       if (offset < 0 || length < 0 || offset > known - length) {
-        throw Refused.invalid(file, "the log of the VHDX writes behind the end of the file");
+        throw Refused.invalid(file, "the log of the VHDX writes beyond the end of the file");
       }
       if (zero) {
         file.zero(offset, length);

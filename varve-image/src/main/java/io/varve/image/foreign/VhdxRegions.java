@@ -100,7 +100,7 @@ final class VhdxRegions {
 
   private void take(long offset, long length) throws IOException {
     if (offset < 0 || offset > Long.MAX_VALUE - length) {
-      throw Refused.invalid(file, "a region of the VHDX lies nowhere");
+      throw Refused.invalid(file, "a region of the VHDX has an invalid offset");
     }
     requireFree(offset, length);
     taken.put(offset, offset + length);

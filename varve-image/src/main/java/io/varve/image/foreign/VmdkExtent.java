@@ -287,7 +287,7 @@ final class VmdkExtent {
     long first = directoryEntry(index, at - start);
     if (first == 0 || sector > 0xffff_ffffL) {
       throw Refused.unsupported(
-          file, first == 0 ? "the VMDK lacks a grain table" : "the VMDK has no room left");
+          file, first == 0 ? "the VMDK lacks a grain table" : "the VMDK is full");
     }
     if (grains.copyOffset() != 0) {
       long second = table.int32(grains.copyOffset() + index * Integer.BYTES);

@@ -172,7 +172,7 @@ final class Qcow2Opener {
     return ImageException.inWords(
         words + ": Input/output error",
         new CorruptImageException(
-            storage.name() + ": " + table + " cannot be read; see what the disk says", reason));
+            storage.name() + ": " + table + " cannot be read; check the kernel log", reason));
   }
 
   /// The snapshot table, which nobody looks into before a check.

@@ -39,7 +39,7 @@ public final class Directories {
     try (Fd fd = Fd.open(folder, 0, OpenFlag.DIRECTORY)) {
       flush(folder, fd);
     } catch (SystemCallException e) {
-      throw FileErrors.of(folder.toString(), "flush of the folder", e);
+      throw FileErrors.of(folder.toString(), "flush of the directory", e);
     }
   }
 
@@ -50,7 +50,7 @@ public final class Directories {
     } catch (SystemCallException e) {
       switch (e.errno()) {
         case EINVAL, EBADF, ENOSYS, ENOTTY, EOPNOTSUPP -> {}
-        default -> throw FileErrors.of(folder.toString(), "flush of the folder", e);
+        default -> throw FileErrors.of(folder.toString(), "flush of the directory", e);
       }
     }
   }

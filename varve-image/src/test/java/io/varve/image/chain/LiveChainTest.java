@@ -294,7 +294,7 @@ class LiveChainTest {
       disk[0] = open;
       assertThatThrownBy(() -> open.addOverlay(file("second")))
           .isInstanceOf(BackingChainException.class)
-          .hasMessageContaining("the disk has gone on to " + file("first"));
+          .hasMessageContaining("the active layer is now " + file("first"));
       assertThat(read(open, 0, 1)).containsOnly(1);
     }
   }

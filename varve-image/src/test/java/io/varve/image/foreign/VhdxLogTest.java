@@ -96,7 +96,7 @@ class VhdxLogTest {
 
     assertThatThrownBy(() -> new VhdxLog(file, header).replay())
         .isInstanceOf(CorruptImageException.class)
-        .hasMessageContaining("cut short");
+        .hasMessageContaining("truncated");
     assertThat(file.size()).isEqualTo(length - MIB);
 
     file.truncate(length);

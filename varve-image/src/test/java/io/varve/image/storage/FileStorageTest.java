@@ -46,7 +46,7 @@ class FileStorageTest {
     assertThat(missing).doesNotExist();
     assertThatThrownBy(() -> FileStorage.create(missing.resolve("image"), LockMode.WRITER))
         .isInstanceOf(NoSuchFileException.class)
-        .hasMessageContaining("create: no such file or folder");
+        .hasMessageContaining("create: no such file or directory");
   }
 
   @Test

@@ -155,8 +155,8 @@ public final class Api implements HttpServerRequestHandler {
       return Reply.problem(
           404,
           "not-found",
-          "there is nothing at " + request.method() + " " + path,
-          "See what there is: GET " + V1 + "/openapi.");
+          "no such resource: " + request.method() + " " + path,
+          "List the resources: GET " + V1 + "/openapi.");
     }
     if (found.route().command() == null) {
       return own(found, request);

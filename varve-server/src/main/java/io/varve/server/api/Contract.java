@@ -217,7 +217,7 @@ final class Contract {
     given.forEach((name, value) -> {
       Option option = route.options.get(name);
       if (option == null && !route.fields.contains(name)) {
-        throw new IllegalArgumentException(route.id + " takes no '" + name + "'");
+        throw new IllegalArgumentException(route.id + " does not accept '" + name + "'");
       }
       requireFullPath(name, value);
       if (option != null) {
@@ -230,7 +230,7 @@ final class Contract {
 
   private static String item(String name, @Nullable Object value) {
     if (!(value instanceof String text)) {
-      throw new IllegalArgumentException("'" + name + "' is a list of texts");
+      throw new IllegalArgumentException("'" + name + "' must be a list of strings");
     }
     requireFullPath(name, text);
     return text;
@@ -246,14 +246,14 @@ final class Contract {
           default -> false;
         };
     if (relative) {
-      throw new IllegalArgumentException("'%s' needs a full path, not '%s'".formatted(name, value));
+      throw new IllegalArgumentException("'%s' must be an absolute path, not '%s'".formatted(name, value));
     }
   }
 
   /// A field that is null is none.
   private static void give(Map<String, String> given, String name, @Nullable Object value) {
     if (value instanceof Map || value instanceof List) {
-      throw new IllegalArgumentException("'" + name + "' is a text, a number or a truth value");
+      throw new IllegalArgumentException("'" + name + "' must be a string, a number or a boolean");
     }
     if (value != null) {
       given.put(name, value.toString());
@@ -265,8 +265,8 @@ final class Contract {
     if (name != null && name.contains("/")) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_NAME,
-          "'name' has a '/', but the path names the pool already",
-          "Give the name of the disk alone.");
+          "'name' contains a '/', but the path already names the pool",
+          "Give only the name of the disk.");
     }
   }
 

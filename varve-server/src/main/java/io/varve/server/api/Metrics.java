@@ -58,7 +58,7 @@ final class Metrics {
         text,
         "varve_disk_request_duration_seconds",
         "histogram",
-        "Time from a request to its answer.");
+        "Request latency.");
     meters.forEach((disk, meter) -> {
       for (Request request : Request.values()) {
         String labels =
@@ -70,7 +70,7 @@ final class Metrics {
         text,
         "varve_vm_pause_seconds",
         "histogram",
-        "The longest request that ended while a snapshot was taken, one for each snapshot.");
+        "The longest request that completed during each snapshot.");
     meters.forEach((disk, meter) ->
         histogram(text, "varve_vm_pause_seconds", "disk=\"" + disk + "\"", meter.pauses()));
     backlog(text);

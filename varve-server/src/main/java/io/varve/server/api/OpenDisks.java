@@ -65,7 +65,7 @@ final class OpenDisks {
             order.get("keepAs") instanceof String name ? name : null);
         yield Reply.json(200, Map.of());
       }
-      default -> Reply.problem(404, "not-found", "there is no order '" + what + "'", "");
+      default -> Reply.problem(404, "not-found", "there is no request '" + what + "'", "");
     };
   }
 

@@ -58,7 +58,7 @@ final class Operations {
       long running = all.values().stream().filter(each -> each.outcome == null).count();
       if (running >= MOST_RUNNING) {
         return Reply.problem(
-            503, "busy", running + " operations run already", "Wait until some have ended.");
+            503, "busy", running + " operations are already running", "Wait until some have finished.");
       }
       all.values().stream()
           .filter(each -> each.outcome != null)

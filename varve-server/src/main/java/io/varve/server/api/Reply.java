@@ -32,7 +32,7 @@ record Reply(int status, String type, String body, Map<String, String> headers) 
   }
 
   static Reply wrongMethod(Request request, List<String> allowed) {
-    String detail = request.path() + " takes no " + request.method();
+    String detail = request.path() + " does not accept " + request.method();
     return problem(405, "usage", detail, "Use " + String.join(" or ", allowed) + ".")
         .with("Allow", String.join(", ", allowed));
   }

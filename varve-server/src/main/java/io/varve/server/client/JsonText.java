@@ -43,11 +43,11 @@ public final class JsonText {
   public static @Nullable Object parse(String text) throws IOException {
     try (JsonParser json = FACTORY.createParser(ObjectReadContext.empty(), text)) {
       if (json.nextToken() == null) {
-        throw new WrongJsonException("there is no JSON, but nothing");
+        throw new WrongJsonException("the body is empty, expected JSON");
       }
       Object value = value(json);
       if (json.nextToken() != null) {
-        throw new WrongJsonException("something follows the JSON value");
+        throw new WrongJsonException("unexpected data after the JSON value");
       }
       return value;
     } catch (StreamConstraintsException | InputCoercionException e) {
@@ -56,7 +56,7 @@ public final class JsonText {
       TokenStreamLocation at = e.getLocation();
       String where =
           at == null ? "" : ": see line " + at.getLineNr() + ", column " + at.getColumnNr();
-      throw new WrongJsonException("this is no JSON" + where, e);
+      throw new WrongJsonException("invalid JSON" + where, e);
     }
   }
 
@@ -91,7 +91,7 @@ public final class JsonText {
   /// The text that a field has to have.
   public static String text(Map<String, ?> from, String field) throws IOException {
     if (!(from.get(field) instanceof String text)) {
-      throw new WrongJsonException("expected a text '" + field + "'");
+      throw new WrongJsonException("expected a string '" + field + "'");
     }
     return text;
   }

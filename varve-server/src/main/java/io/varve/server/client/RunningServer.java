@@ -28,7 +28,7 @@ public final class RunningServer {
   private static final Duration LONGEST = Duration.ofMinutes(2);
   private static final Duration LONGEST_CLOSING = Duration.ofSeconds(5);
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
-  private static final String START = "Start it, and leave it running: varve serve.";
+  private static final String START = "Start it: varve serve.";
 
   private final ServerCall server;
   private final Path socket;
@@ -62,7 +62,7 @@ public final class RunningServer {
 
   private static NotFoundException none(@Nullable Throwable cause) {
     return new NotFoundException(
-        ProblemCode.NO_SERVER, "no server runs with this home", START, cause);
+        ProblemCode.NO_SERVER, "no server is running for this home", START, cause);
   }
 
   /// A disk that is served.
@@ -199,7 +199,7 @@ public final class RunningServer {
     return new BusyException(
         ProblemCode.BUSY,
         "the server did not answer: " + e.getMessage(),
-        "See what it has logged, then try again.",
+        "Check its log, then try again.",
         e);
   }
 

@@ -86,16 +86,13 @@ final class ServedVm implements RunningVm {
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     if (order.memory() != null) {
       throw new VmException(
-          "the VM has its disks from varve serve, and QEMU cannot save its memory at the instant of"
-              + " their snapshot",
-          "Leave --memory out. Or let the VM open its files itself: shut it down, then varve detach"
-              + " DISK.");
+          "the VM's disks are served by varve serve, so QEMU cannot save its memory atomically with their snapshot",
+          "Omit --memory. Or let the VM open its files directly: shut it down, then varve detach DISK.");
     }
     if (order.quiesce()) {
       throw new VmException(
-          "the VM is known by its disks alone, and Varve cannot reach its guest to freeze it",
-          "Leave --quiesce out. Or make it known by its monitor: varve vm remove NAME, then varve"
-              + " vm add NAME --libvirt DOMAIN, or --qmp SOCKET.");
+          "the VM is registered only by its disks, so Varve cannot reach its guest agent",
+          "Omit --quiesce. Or register its monitor: varve vm remove NAME, then varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET.");
     }
     List<String> leftOut =
         only.stream()
@@ -121,7 +118,7 @@ final class ServedVm implements RunningVm {
 
   @Override
   public void restartOn(List<NewLayer> layers) throws VmException {
-    throw new VmException("a client of the server has the disk open, and would not notice", CURE);
+    throw new VmException("a client of the server has the disk open, and would not notice the change", CURE);
   }
 
   @Override
@@ -141,7 +138,7 @@ final class ServedVm implements RunningVm {
 
   @Override
   public InsideSnapshots inside() throws VmException {
-    throw new VmException("the server does not change snapshots inside an image", CURE);
+    throw new VmException("the server does not support compute snapshots", CURE);
   }
 
   @Override
@@ -161,7 +158,7 @@ final class ServedVm implements RunningVm {
 
   @Override
   public void goOn(SavedMemory memory) throws VmException {
-    throw new VmException("the server has no memory of a VM", "");
+    throw new VmException("the server cannot save or load VM memory", "");
   }
 
   @Override

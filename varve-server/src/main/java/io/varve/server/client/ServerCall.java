@@ -70,7 +70,7 @@ public final class ServerCall {
     private static final long serialVersionUID = 1L;
 
     NobodyThereException(Path socket, IOException cause) {
-      super("no server listens at " + socket, cause);
+      super("no server is listening at " + socket, cause);
     }
   }
 
@@ -141,14 +141,14 @@ public final class ServerCall {
     while (channel.read(piece.clear()) >= 0) {
       all.write(piece.array(), 0, piece.position());
       if (all.size() > MOST_BYTES) {
-        throw new IOException("the server's answer does not end");
+        throw new IOException("the server's response is too long");
       }
     }
     String text = all.toString(StandardCharsets.UTF_8);
     int head = text.indexOf("\r\n\r\n");
     String[] first = text.split(" ", 3);
     if (head < 0 || first.length < 3 || !first[0].startsWith("HTTP/1.")) {
-      throw new IOException("the server closed the connection without an answer");
+      throw new IOException("the server closed the connection without a response");
     }
     String headers = text.substring(0, head).toLowerCase(Locale.ROOT);
     byte[] body = text.substring(head + 4).getBytes(StandardCharsets.UTF_8);
@@ -156,7 +156,7 @@ public final class ServerCall {
     if (length >= 0) {
       String rest = headers.substring(length + "\r\ncontent-length:".length());
       if (Integer.parseInt(rest.lines().findFirst().orElse("").strip()) != body.length) {
-        throw new IOException("the server's answer is cut short");
+        throw new IOException("the server's response is truncated");
       }
     }
     return new Answer(Integer.parseInt(first[1]), new String(body, StandardCharsets.UTF_8));

@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
 /// request fails, so that none keeps the VM from being stopped and reset.
 record DeadEnd(long size) implements Export {
   private static IOException failure() {
-    return new IOException("the guest is to begin anew: its disk has gone back to a snapshot");
+    return new IOException("the guest must be reset: its disk was reverted to a snapshot");
   }
 
   @Override

@@ -154,7 +154,7 @@ public final class DiskOrders {
     return new BusyException(
         ProblemCode.CONFLICT,
         "no client has the disk " + key + " open any more",
-        "Try again: the disk is at rest now.");
+        "Try again: the disk is no longer in use.");
   }
 
   /// Lets go of layers that another program has merged away. False if nothing has changed.

@@ -81,7 +81,7 @@ public final class ExportPlaces {
     if (Offers.isPattern(disk)) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_ADDRESS,
-          "'" + disk + "' may name many disks, expected one",
+          "'" + disk + "' is a pattern, expected one disk",
           "Attach them one by one, or start the server with the pattern: varve serve '"
               + disk
               + "'.");
@@ -130,7 +130,7 @@ public final class ExportPlaces {
       throw new BusyException(
           ProblemCode.BUSY,
           "a client has '" + lost.getFirst().name() + "' open",
-          "Shut its VM down first, or take the disk from it (--force).");
+          "Shut its VM down first, or disconnect it with --force.");
     }
     offers.remove(offered);
     takeAll(lost);
@@ -157,7 +157,7 @@ public final class ExportPlaces {
           ProblemCode.BUSY,
           "a client would keep '%s', which is also served by: %s"
               .formatted(disk, String.join(", ", others)),
-          "Shut its VM down. Or attach the other disks that are to stay, and type: %s, then varve detach %s --force."
+          ("Shut its VM down. Or attach the other disks that must stay served, and run:" + " %s, then varve detach %s --force.")
               .formatted(first, ShellWord.of(disk)));
     }
   }
@@ -208,7 +208,7 @@ public final class ExportPlaces {
           ProblemCode.DISK_NOT_FOUND,
           "'" + address + "' was not attached by that name",
           offers.has(address)
-              ? "It is served as a part of: %s. While no client has it, a VM can open its file all the same."
+              ? ("It is served as part of: %s. While no client has it open, a VM can still" + " open its file.")
                   .formatted(String.join(", ", offers.wordsFor(address)))
               : "It is not served.");
     }

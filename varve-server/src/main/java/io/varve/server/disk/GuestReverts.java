@@ -105,8 +105,8 @@ public final class GuestReverts {
     if (clients > 1) {
       throw new BusyException(
           ProblemCode.BUSY,
-          "%d clients have disk '%s' open, expected the VM alone".formatted(clients, name),
-          "End the others, or shut the VM down, then try again.");
+          "%d clients have disk '%s' open, expected only the VM".formatted(clients, name),
+          "Disconnect the others, or shut the VM down, then try again.");
     }
   }
 
@@ -191,7 +191,7 @@ public final class GuestReverts {
   /// Sees to guests that a snapshot has left frozen. Told again and again.
   public void thawLeft(Consumer<String> log) {
     for (String guest : guests.thawLeft(socket)) {
-      log.accept("a snapshot was cut short: the guest of %s is frozen no more".formatted(guest));
+      log.accept("a snapshot was interrupted: thawed the guest of %s".formatted(guest));
     }
   }
 
@@ -212,10 +212,10 @@ public final class GuestReverts {
         }
         finish(reset, guest, reset.taken());
         log.accept(
-            "a revert was cut short: the guest of %s %s"
-                .formatted(reset.guest(), reset.taken() ? "begins anew" : "goes on as before"));
+            "a revert was interrupted: the guest of %s %s"
+                .formatted(reset.guest(), reset.taken() ? "was reset" : "resumes unchanged"));
       } catch (VarveException e) {
-        String stands = "the guest of %s stands: %s".formatted(reset.guest(), e.reason());
+        String stands = "the guest of %s is paused: %s".formatted(reset.guest(), e.reason());
         if (!stands.equals(told)) {
           log.accept(stands);
           told = stands;

@@ -91,7 +91,7 @@ final class LeftWrites {
   DiskHost.Known find(String key) throws IOException {
     DiskHost.Known disk = host.find(key);
     if (disk == null) {
-      throw new IOException("no pool that can be read has the disk");
+      throw new IOException("no readable pool contains the disk");
     }
     return disk;
   }
@@ -142,7 +142,7 @@ final class LeftWrites {
     try (HeldDisk held = host.open(disk.address())) {
       if (copy == null || !(noted.endsWith(held) || noted.endsBeneath(held))) {
         log.accept(
-            "%s was changed since its server was killed: left out %s that no client had flushed"
+            "%s was modified after its server crashed: discarded %s of unflushed writes"
                 .formatted(disk.address(), Count.of(writes, "write")));
         return;
       }
@@ -153,7 +153,7 @@ final class LeftWrites {
       LeftCopy.writeInto(copy, held.chain());
       held.chain().flush();
       log.accept(
-          "%s: put back %s that its clients had not flushed"
+          "%s: replayed %s of unflushed writes"
               .formatted(disk.address(), Count.of(writes, "write")));
     }
   }

@@ -112,7 +112,7 @@ public final class PutBacks {
       Files.write(clients.file(key, DiskHost.OWED), new byte[0]);
       DiskHost.Known disk = host.find(key);
       log.accept(
-          "%s: what clients had written cannot be put back: %s"
+          "%s: unflushed writes cannot be replayed: %s"
               .formatted(disk == null ? key : disk.address(), e.getMessage()));
       return false;
     }
@@ -166,7 +166,7 @@ public final class PutBacks {
         whole.on(key);
       }
     } catch (IOException | RuntimeException e) {
-      log.accept("put-back of %s: %s".formatted(key, e));
+      log.accept("replay of %s: %s".formatted(key, e));
     }
     CompletableFuture<Boolean> end = waiting.remove(key);
     if (end != null) {

@@ -149,7 +149,7 @@ public final class ServedDisks implements Exports {
       throw ExportRefusedException.because((e.reason() + ". " + e.cure()).strip());
     }
     throw ExportRefusedException.because(
-        "disk '%s' is not served. Let the server have it: varve attach %s".formatted(name, name));
+        "disk '%s' is not served. Attach it: varve attach %s".formatted(name, name));
   }
 
   private MeteredExport export(OpenDisk disk) {

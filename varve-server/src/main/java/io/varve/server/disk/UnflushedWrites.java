@@ -77,8 +77,7 @@ final class UnflushedWrites implements Closeable {
     this.file = clients.file(key, LeftWrites.NOTES);
     if (clients.isOwed(key)) {
       throw new IOException(
-          "what its clients had written when the server was killed is not put back yet. See the log"
-              + " of varve serve, and start it anew");
+          "its unflushed writes from before the server crashed have not been replayed yet. Check the log of varve serve, and restart it");
     }
     clients.copies().delete(key);
     Files.deleteIfExists(clients.file(key, DiskHost.OWED));

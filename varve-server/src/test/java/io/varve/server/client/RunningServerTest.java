@@ -22,7 +22,7 @@ class RunningServerTest {
       RunningServer server = RunningServer.of(varve);
       assertThatExceptionOfType(NotFoundException.class)
           .isThrownBy(() -> server.attach("shop"))
-          .withMessageContaining("no server runs")
+          .withMessageContaining("no server is running")
           .withMessageContaining("varve serve");
     }
   }

@@ -117,7 +117,7 @@ class DiffStreamTest {
       assertThatThrownBy(() -> apply(cut)).isInstanceOf(DiffStreamException.class);
     }
     assertThatThrownBy(() -> apply(Arrays.copyOf(stream, stream.length + 1)))
-        .hasMessageContaining("goes on behind its end");
+        .hasMessageContaining("data after its end");
   }
 
   /// A record with a checksum that is right, whatever it says.

@@ -222,7 +222,7 @@ class ImportIT {
     assertThat(begin(format)).isEqualTo("7777");
     Files.write(ova, Arrays.copyOf(archive, archive.length / 2));
     assertThat(varve.refused(1, "disk", "import", "main/cut", ova.toString()).err())
-        .contains("cut short, in 'disk'");
+        .contains("truncated, in 'disk'");
   }
 
   private Path described(String disk) throws IOException {

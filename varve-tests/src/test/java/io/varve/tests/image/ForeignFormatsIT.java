@@ -192,7 +192,7 @@ class ForeignFormatsIT {
     Files.writeString(image, text.replace("image-flat.vmdk", "../../../../../../../../etc/passwd"));
     assertThatThrownBy(() -> open(image, "vmdk"))
         .isInstanceOf(BackingChainException.class)
-        .hasMessageContaining("lies outside of");
+        .hasMessageContaining("is outside");
     Files.writeString(image, text.replace("image-flat.vmdk", "nbd://localhost/x"));
     assertThatThrownBy(() -> open(image, "vmdk"))
         .isInstanceOf(BackingChainException.class)

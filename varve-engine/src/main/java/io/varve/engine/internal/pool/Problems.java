@@ -128,7 +128,7 @@ public final class Problems {
               ? new DamagedException(
                   ProblemCode.LAYER_MISSING,
                   // The library advises a rebase, which is not for the layers of a pool.
-                  message.replaceFirst("; put it back.*", ""),
+                  message.replaceFirst("; restore it, or name.*", ""),
                   lost(message),
                   e)
               : new DamagedException(ProblemCode.FOREIGN_FILE, message, "", e);

@@ -157,7 +157,7 @@ public final class Intake {
           default -> PART_OF_VMDK.matcher(image.toString()).matches() ? ofPart(image) : COPY_AGAIN;
         };
     // What the library advises is for programs that cannot name a command.
-    String plain = reason.replaceFirst("; (merge it|put it back|state it|convert to).*", "");
+    String plain = reason.replaceFirst("; (merge it|restore it, or name|state it|convert to).*", "");
     return cure == null
         ? Problems.of(why)
         : new RefusedException(ProblemCode.IMPORT_REFUSED, plain, cure, why);

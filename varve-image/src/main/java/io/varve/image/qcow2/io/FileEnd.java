@@ -64,7 +64,7 @@ public final class FileEnd {
 
   private CorruptImageException cutShort(String what, long offset, long end) {
     return new CorruptImageException(
-        "%s: %s at %#x lies behind the end of the file at %#x: the file was cut short;"
+        "%s: %s at %#x is beyond the end of the file at %#x: the file is truncated;"
                 .formatted(storage.name(), what, offset, end)
             + " restore it from a copy");
   }
