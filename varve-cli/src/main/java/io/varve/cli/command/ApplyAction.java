@@ -20,20 +20,19 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve disk apply`: puts a difference on another copy.
+/// `varve disk apply`: applies a stream to a disk.
 @Command(
     name = "apply",
     description = {
-      "Puts a stream of 'snapshot diff --stream' on another copy of the disk.",
-      "It comes from standard input, or from FILE. The result becomes a snapshot of DISK, called"
-          + " as",
-      "at the sender, and DISK goes to it.",
-      "A stream of --full makes a new disk; every other one needs the snapshot that it goes on",
-      "from, known by its identity, or by its content where the stream has --base-checksum.",
+      "Applies a stream from 'snapshot diff --stream' to a disk.",
+      "The stream is read from FILE or standard input. The result becomes a snapshot",
+      "of DISK, named as at the source, and DISK is moved to it. A --full stream",
+      "creates a new disk. Any other stream needs its base snapshot, which is found by",
+      "its id, or by its content if the stream has --base-checksum.",
       "",
-      "Nothing of DISK changes before the whole stream is there and its checksum matches. After a",
-      "crash at any moment, apply the same stream again. On external storage the snapshot lies",
-      "inside the image, and nobody else can use DISK while the stream comes.",
+      "DISK does not change until the whole stream has arrived and its checksum",
+      "matches. After a crash, apply the same stream again. On external storage the",
+      "snapshot is stored inside the image, and DISK is locked meanwhile.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -44,37 +43,44 @@ import picocli.CommandLine.Parameters;
 final class ApplyAction extends Action {
   private static final int BUFFER = 1 << 16;
 
-  @Parameters(index = "0", paramLabel = "DISK", description = "POOL/DISK where it is to be made")
+  @Parameters(
+      index = "0",
+      paramLabel = "DISK",
+      description = "the target; POOL/DISK for a new disk")
   String disk = "";
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "with the stream")
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "FILE",
+      description = "the stream (default: standard input)")
   @Nullable Path file;
 
   @Option(
       names = "--as",
       paramLabel = "NAME",
-      description = "name of the snapshot that comes (default: as at the sender)")
+      description = "name of the new snapshot (default: as at the source)")
   @Nullable String as;
 
   @Option(
       names = "--base",
       paramLabel = "SNAP",
-      description = "believe that this snapshot of DISK is what the stream goes on from")
+      description = "use this snapshot of DISK as the base, without verifying it")
   @Nullable String base;
 
   @Option(
       names = "--keep-as",
       paramLabel = "NAME",
-      description = "keeps what was written to DISK since, in a snapshot of that name")
+      description = "keep DISK's own changes in a snapshot of this name")
   @Nullable String keepAs;
 
-  @Option(names = "--discard", description = "what was written to DISK since may be lost")
+  @Option(names = "--discard", description = "discard DISK's own changes")
   boolean discard;
 
-  @Option(names = "--stay", description = "DISK stays where it stands; only the snapshot comes")
+  @Option(names = "--stay", description = "add the snapshot, but do not move DISK to it")
   boolean stay;
 
-  /// Nothing is given up of a disk that is as its last snapshot, or not there yet.
+  /// A disk that is unchanged, or does not exist yet, has nothing to discard.
   private static boolean isChanged(Session session, DiskAddress target) {
     try {
       session.varve().disks().finish(target);
@@ -91,7 +97,7 @@ final class ApplyAction extends Action {
       Target place = Target.orExisting(session.varve(), disk);
       target = DiskAddress.disk(place.pool(), place.name());
     }
-    String question = "Gives up what was written to %s since its last snapshot.".formatted(disk);
+    String question = "Discards the changes to %s since its last snapshot.".formatted(disk);
     if (discard && keepAs == null && isChanged(session, target) && !session.confirmed(question)) {
       return;
     }
@@ -106,7 +112,7 @@ final class ApplyAction extends Action {
     session.answer(Shapes.applied(outcome).with("jobs", Shapes.ids(jobs)), lines(session, outcome));
   }
 
-  /// The base may have its disk before it, as snapshots have in other commands.
+  /// Accepts `DISK@SNAP` too, as other commands do.
   private @Nullable String baseName(DiskAddress target) {
     String word = base;
     if (word == null) {
@@ -124,7 +130,7 @@ final class ApplyAction extends Action {
     }
     if (session.terminal().tty().in()) {
       throw new UsageException(
-          "there is no stream on standard input, but your keyboard",
+          "standard input is a terminal, not a stream",
           "write: varve snapshot diff ... --stream | varve disk apply %s".formatted(disk));
     }
     return new BufferedInputStream(session.terminal().in(), BUFFER);
@@ -134,18 +140,17 @@ final class ApplyAction extends Action {
     List<String> lines = new ArrayList<>();
     lines.add(
         outcome.already()
-            ? "%s: here already, nothing was written".formatted(outcome.snapshot())
-            : "%s: %s data and %s zero put on its base%s"
+            ? "%s: exists already, nothing was written".formatted(outcome.snapshot())
+            : "%s: applied %s of data and %s of zeros%s"
                 .formatted(
                     outcome.snapshot(),
                     session.size(outcome.totals().dataBytes()),
                     session.size(outcome.totals().zeroBytes()),
-                    outcome.verified() ? ", checksum of the result is right" : ""));
+                    outcome.verified() ? ", checksum verified" : ""));
     lines.add(
         outcome.moved()
-            ? "  the disk stands on it"
-            : "  the disk stays where it was; go there: varve snapshot revert "
-                + outcome.snapshot());
+            ? "  the disk is on this snapshot now"
+            : "  the disk was not moved; to move it: varve snapshot revert " + outcome.snapshot());
     if (outcome.moved()) {
       lines.addAll(NewFile.lines(session, DiskAddress.parse(outcome.snapshot())));
     }

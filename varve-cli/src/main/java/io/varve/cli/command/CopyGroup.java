@@ -21,14 +21,14 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve copy`: copies of disks elsewhere.
+/// `varve copy`: replication.
 @Command(
     name = "copy",
     aliases = "copies",
     description = {
-      "Copies of disks in other pools. They lie on this host or another, and follow from snapshot"
-          + " to",
-      "snapshot. The other side keeps what it wants: a sender can add there and never delete.",
+      "Replicates disks to other pools and hosts.",
+      "A sender can add snapshots to its replicas, but cannot delete or overwrite one.",
+      "The receiver has its own retention.",
     },
     subcommands = {
       CopyGroup.Send.class,
@@ -46,13 +46,13 @@ final class CopyGroup {
   @Command(
       name = "send",
       description = {
-        "Copies disks to another pool or host, and at later runs only what has changed. It finds",
-        "the newest snapshot that both sides have, and sends all that came after it. Of a disk that"
-            + " has changed since its last snapshot one is taken first. A",
-        "connection that breaks goes on where it stopped, at the next run. WHAT is a disk, a pool"
-            + " or",
-        "a VM. TO is POOL for another pool here, or HOST:POOL through ssh. With --follow 'varve",
-        "upkeep' does the same from now on.",
+        "Replicates a disk, a pool or a VM to another pool or host.",
+        "TO is POOL on this host, or HOST:POOL through ssh. Later runs send only the",
+        "changes, and an interrupted transfer resumes. A disk that may have changed is",
+        "snapshotted first; the disks of a VM are sent from one atomic snapshot.",
+        "",
+        "A replica follows its source through reverts and renames. Abandoned branches",
+        "stay on the receiver.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -67,10 +67,10 @@ final class CopyGroup {
     @Parameters(index = "1", paramLabel = "TO")
     String to = "";
 
-    @Option(names = "--follow", description = "upkeep brings the copies up from now on")
+    @Option(names = "--follow", description = "also replicate on every 'varve upkeep'")
     boolean follow;
 
-    @Option(names = "--no-snapshot", description = "sends only snapshots that are there")
+    @Option(names = "--no-snapshot", description = "send only existing snapshots")
     boolean none;
 
     private final List<String> lines = new ArrayList<>();
@@ -179,17 +179,17 @@ final class CopyGroup {
   @Command(
       name = "receive",
       description = {
-        "The other end of 'disk send', which starts it through ssh. It adds snapshots and disks to",
-        "one pool, and knows no word to delete or change one. To let a key do this and nothing"
-            + " else,",
-        "write before it in authorized_keys:",
+        "Receives replicas from 'disk send', which starts it through ssh.",
+        "It adds disks and snapshots to one pool. It never deletes or overwrites a",
+        "snapshot, and changes no disk that is not a replica. To restrict a key to this,",
+        "put before it in authorized_keys:",
         "",
         "  restrict,command=\"varve disk receive main\"",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve disk receive main            # any disk, into the pool main",
-        "  varve disk receive main/shop       # this disk alone",
+        "  varve disk receive main/shop       # only this disk",
       })
   static final class Receive extends Action {
     @Parameters(index = "0", paramLabel = "POOL[/DISK]")
@@ -199,8 +199,8 @@ final class CopyGroup {
     void run(Session session) {
       if (session.terminal().tty().in()) {
         throw new UsageException(
-            "there is no sender on standard input, but your keyboard",
-            "run this on the other side: varve disk send DISK HOST:" + pool);
+            "standard input is a terminal, not a sender",
+            "run this on the sending host: varve disk send DISK HOST:" + pool);
       }
       CopyPlace place = CopyPlace.parse(pool);
       session
@@ -210,15 +210,15 @@ final class CopyGroup {
     }
   }
 
-  /// Lists copies.
+  /// Lists replicas.
   @Command(
       name = "list",
       aliases = "ls",
       description = {
-        "Lists the copies that disks have elsewhere: the newest snapshot that both sides have,"
-            + " which",
-        "is held here until the other side has a newer one, and how many snapshots have been taken",
-        "since.",
+        "Lists replicas and how far behind they are.",
+        "BOTH HAVE is the snapshot that was sent last; it is held until the next one is",
+        "sent. BEHIND counts the snapshots that the replica lacks, and is 0 only if the",
+        "replica is on the disk's current snapshot.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve copy list")
@@ -257,7 +257,7 @@ final class CopyGroup {
           Shapes.list("copies", copies.stream().map(CopyGroup::shape).toList())
               .with("unreadablePools", skipped),
           table,
-          "no copies yet: varve disk send DISK HOST:POOL");
+          "no replicas yet: varve disk send DISK HOST:POOL");
       if (!session.script()) {
         session.also(problems);
       }
@@ -275,14 +275,13 @@ final class CopyGroup {
         .with("follows", copy.following());
   }
 
-  /// Forgets a copy.
+  /// Forgets a replica.
   @Command(
       name = "forget",
       aliases = {"remove", "rm"},
       description = {
-        "Lets copies follow no more. The snapshots that they would go on from are released here,"
-            + " and",
-        "the copies stay where they are.",
+        "Stops replicating to a destination.",
+        "Releases the snapshots that are held for it. The replicas stay.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve copy forget main nas:main")
@@ -312,7 +311,7 @@ final class CopyGroup {
       }
       session.answer(
           Shapes.shape().with("forgotten", what).with("to", place),
-          "%s: no copies in %s are known any more; what is there stays".formatted(what, place));
+          "%s: no longer replicated to %s; the replicas stay".formatted(what, place));
     }
   }
 }

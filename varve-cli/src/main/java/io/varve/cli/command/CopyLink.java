@@ -17,8 +17,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// A connection to the side that receives copies: through ssh, or within this program for a pool of
-/// the same home.
+/// A connection to a receiver: through ssh, or in this process for a pool of the same home.
 final class CopyLink implements AutoCloseable {
   private static final String SSH =
       "ssh -T -o ConnectTimeout=15 -o ServerAliveInterval=15 -o ServerAliveCountMax=4";
@@ -31,10 +30,10 @@ final class CopyLink implements AutoCloseable {
   private final OutputStream out;
   private Copies.@Nullable Connection connection;
 
-  /// The last line that ssh, or the other side through it, has complained with.
+  /// The last error line from ssh or the remote receiver.
   private volatile String complaint = "";
 
-  /// Why a pool of this machine takes nothing.
+  /// Why the receiver in this process failed.
   private volatile @Nullable VarveException refusal;
 
   private CopyLink(
@@ -46,7 +45,7 @@ final class CopyLink implements AutoCloseable {
     this.out = out;
   }
 
-  /// @param batch nobody is there to type a password
+  /// @param batch nobody can type a password
   static CopyLink open(Varve varve, Terminal terminal, CopyPlace place, boolean batch)
       throws IOException {
     CopyLink link = place.host() == null ? here(varve, place) : over(terminal, place, batch);
@@ -79,7 +78,7 @@ final class CopyLink implements AutoCloseable {
               } catch (VarveException e) {
                 made[0].refusal = e;
               } catch (IOException _) {
-                // The sender tells what it was answered.
+                // Closing a pipe failed. The sender reports any request without an answer.
               }
             });
     made[0] =
@@ -118,7 +117,7 @@ final class CopyLink implements AutoCloseable {
         }
       }
     } catch (IOException _) {
-      // It has ended.
+      // These lines only explain a failure that the sender detects itself.
     }
   }
 
@@ -129,7 +128,7 @@ final class CopyLink implements AutoCloseable {
     return connection;
   }
 
-  /// With what ssh said, where that tells more.
+  /// Replaces an error with ssh's or the receiver's own, if there is one.
   private VarveException explained(VarveException e) {
     try {
       if (process == null) {
@@ -149,7 +148,7 @@ final class CopyLink implements AutoCloseable {
     return new StoreException(
         ProblemCode.IO_ERROR,
         "%s: %s".formatted(place.host(), complaint.replaceAll("\\p{Cntrl}", "?")),
-        "See whether this works: %s".formatted(String.join(" ", place.command("ssh"))),
+        "Check that this command works: %s".formatted(String.join(" ", place.command("ssh"))),
         e);
   }
 
@@ -161,7 +160,7 @@ final class CopyLink implements AutoCloseable {
     try {
       out.close();
     } catch (IOException _) {
-      // It has gone already.
+      // The receiver has exited. Every request has had its answer or its error.
     }
     try {
       if (process == null) {

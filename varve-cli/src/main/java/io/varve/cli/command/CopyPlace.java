@@ -10,11 +10,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Where a copy goes: `POOL`, `HOST:POOL`, `USER@HOST:POOL/DISK` or `ssh://HOST:PORT/POOL`.
+/// A replication destination: `POOL`, `HOST:POOL`, `USER@HOST:POOL/DISK` or `ssh://HOST:PORT/POOL`.
 ///
 /// @param host null for this home
-/// @param port null for what ssh takes
-/// @param disk name of the copy; null for that of the disk
+/// @param port null for ssh's default
+/// @param disk name of the replica; null for the disk's name
 record CopyPlace(@Nullable String host, @Nullable String port, String pool, @Nullable String disk) {
   private static final String HOST = "(?:\\w[\\w.-]*@)?(?:\\w[\\w.-]*|\\[[0-9a-fA-F:.%\\w]+\\])";
   private static final Pattern URL =
@@ -33,11 +33,11 @@ record CopyPlace(@Nullable String host, @Nullable String port, String pool, @Nul
     }
     if (text.startsWith("/") || text.startsWith(".")) {
       throw new UsageException(
-          "a copy goes into a pool, and '" + text + "' is a folder",
-          "make a pool there once, and name that: varve pool create copies " + ShellWord.of(text));
+          "the destination must be a pool, but '" + text + "' is a folder",
+          "create a pool there and send to it: varve pool create copies " + ShellWord.of(text));
     }
     throw new UsageException(
-        "'" + text + "' is no place for a copy",
+        "'" + text + "' is not a valid destination",
         "write POOL, HOST:POOL or USER@HOST:POOL, such as backup:main");
   }
 
@@ -50,12 +50,12 @@ record CopyPlace(@Nullable String host, @Nullable String port, String pool, @Nul
     return new CopyPlace(host, port, pool, disk);
   }
 
-  /// What the other host is to run.
+  /// The command that the receiving host runs.
   String receiver() {
     return "varve disk receive " + pool + (disk == null ? "" : "/" + disk);
   }
 
-  /// The command that reaches it.
+  /// The ssh command line.
   ///
   /// @param ssh the program with options of its own
   List<String> command(String ssh) {

@@ -19,17 +19,15 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "diff",
     description = {
-      "Lists the ranges that changed from one state of a disk to another.",
-      "The two are any snapshots of one tree, also of different branches or of a clone, or the"
-          + " disk",
-      "as it is now. It is computed from the indexes of the layers between them: the cost goes"
-          + " with",
-      "what changed, not with the size of the disk. A range that was written with the bytes it had",
-      "is listed, too; --compare reads both sides and leaves it out.",
+      "Lists the ranges that differ between two states of a disk.",
+      "A state is any snapshot of one tree, on any branch or clone, or the disk as it",
+      "is now. Only the indexes of the layers in between are read, so the cost depends",
+      "on the changes and not on the size of the disk. A range that was rewritten with",
+      "the same data is listed too, unless you give --compare.",
       "",
-      "With --stream it writes the ranges with their bytes, for 'varve disk apply' elsewhere.",
-      "The stream ends with a checksum of the result, for which the data of TO is read once.",
-      "--full sends all of TO, which makes a new disk where it is applied.",
+      "--stream writes the ranges with their data, for 'varve disk apply'. The stream",
+      "ends with a checksum of the result, which reads all of TO once. --full writes",
+      "all of TO, and creates a new disk when it is applied.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -43,7 +41,7 @@ final class DiffAction extends Action {
   @Parameters(
       index = "0",
       paramLabel = "FROM",
-      description = "DISK@SNAP, or DISK for what it is now; with --full the state to send")
+      description = "DISK@SNAP, or DISK for its current state; with --full, the state to send")
   String first = "";
 
   @Parameters(
@@ -51,30 +49,28 @@ final class DiffAction extends Action {
       arity = "0..1",
       paramLabel = "TO",
       description =
-          "DISK@SNAP, @SNAP of the same disk, or DISK for what it is now; SNAP alone where no disk"
-              + " has that name")
+          "DISK@SNAP, @SNAP of the same disk, or DISK for its current state; SNAP if no disk has"
+              + " that name")
   @Nullable String second;
 
-  @Option(names = "--full", description = "everything that the state holds: there is no FROM")
+  @Option(names = "--full", description = "the whole content of one state")
   boolean full;
 
-  @Option(
-      names = "--compare",
-      description = "reads both sides and leaves out blocks of 4 KiB whose bytes are equal")
+  @Option(names = "--compare", description = "read both states and omit equal 4 KiB blocks")
   boolean compare;
 
-  @Option(names = "--stream", description = "writes the bytes too, as a stream for 'disk apply'")
+  @Option(names = "--stream", description = "write a stream with the data, for 'disk apply'")
   boolean stream;
 
   @Option(
       names = "--no-checksum",
-      description = "stream: without the checksum of the result; TO is not read as a whole")
+      description = "stream: omit the checksum of the result, which reads all of TO")
   boolean noChecksum;
 
   @Option(
       names = "--base-checksum",
       description =
-          "stream: with a checksum of FROM, so that a copy that was made by other means is known")
+          "stream: add a checksum of FROM, to recognize a base that was copied by other means")
   boolean baseChecksum;
 
   @Override
@@ -82,7 +78,7 @@ final class DiffAction extends Action {
     DiskAddress named = DiskAddress.parse(first);
     if (!stream && (noChecksum || baseChecksum)) {
       throw new UsageException(
-          "--no-checksum and --base-checksum are for streams", "add --stream, or leave them out");
+          "--no-checksum and --base-checksum need --stream", "add --stream, or leave them out");
     }
     DiskAddress from = full ? null : named;
     DiskAddress to = full ? named : second(session, named);
@@ -98,23 +94,22 @@ final class DiffAction extends Action {
     if (to == null) {
       throw new UsageException(
           "snapshot diff needs TO",
-          "write: varve snapshot diff DISK@OLD DISK@NEW, or DISK@OLD DISK for what it is now");
+          "write: varve snapshot diff DISK@OLD DISK@NEW, or DISK@OLD DISK for its current state");
     }
     return DiffTarget.of(session.varve(), from, to);
   }
 
   private void send(Session session, @Nullable DiskAddress from, DiskAddress to) {
     if (full && second != null) {
-      throw new UsageException("--full has one state only", "leave '" + second + "' out");
+      throw new UsageException("--full takes only one state", "leave '" + second + "' out");
     }
     if (session.json()) {
-      throw new UsageException(
-          "a stream is no JSON", "leave --json or --stream out: they are two answers");
+      throw new UsageException("--json and --stream cannot be combined", "leave one of them out");
     }
     if (session.terminal().tty().out()) {
       throw new UsageException(
-          "the bytes of a disk would go to your terminal",
-          "send them on: ... | varve disk apply DISK, or ... > FILE");
+          "standard output is a terminal, and the stream is binary",
+          "redirect it: ... | varve disk apply DISK, or ... > FILE");
     }
     DiffSpec spec =
         DiffSpec.USUAL

@@ -29,7 +29,7 @@ final class DiffTarget {
       }
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
-          "'%s' is no disk, and no snapshot of %s".formatted(word, from.diskOnly()),
+          "'%s' is neither a disk nor a snapshot of %s".formatted(word, from.diskOnly()),
           "Write @SNAP, DISK@SNAP or DISK. List the snapshots: varve snapshot list %s."
               .formatted(from.diskOnly()));
     }

@@ -70,9 +70,9 @@ class DiffApplyIT {
     assertThat(there.ok("disk", "read", "d", "1M", "5").out()).isEqualTo("first");
     byte[] tuesday = stream("d@mon", "d@tue");
     Cli.Result applied = there.run(tuesday, nobody, "disk", "apply", "d");
-    assertThat(applied.out()).contains("far/d@tue").contains("checksum of the result is right");
+    assertThat(applied.out()).contains("far/d@tue").contains("checksum verified");
     assertThat(there.ok("disk", "read", "d", "2M", "6").out()).isEqualTo("second");
-    assertThat(there.ok(tuesday, "disk", "apply", "d").out()).contains("here already");
+    assertThat(there.ok(tuesday, "disk", "apply", "d").out()).contains("exists already");
     Path out = folder.resolve("far.raw");
     Path own = folder.resolve("near.raw");
     there.ok("disk", "export", "d", out.toString());

@@ -167,7 +167,7 @@ final class ApplyInside {
       if (!bitmaps.isEmpty()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            image.name() + " has dirty bitmaps, which would not say what a stream changes",
+            image.name() + " has dirty bitmaps, which would miss the stream's changes",
             bitmaps.stream()
                 .map(each ->
                     "varve img bitmap --remove "

@@ -47,9 +47,8 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Puts one stream on one disk: finds what is there, receives the result as a snapshot beside it,
-/// and moves the disk there. Each of the three finds out whether it is done already, so a run that
-/// was cut short is taken up by running it again.
+/// Applies one stream to one disk: finds the base, stores the result as a snapshot, and moves the
+/// disk to it. Each step is idempotent, so an interrupted run is resumed by repeating it.
 public final class ApplyStream {
   private final Parts parts;
   private final DiskAddress target;
@@ -82,7 +81,7 @@ public final class ApplyStream {
     return new DamagedException(
         ProblemCode.DAMAGED_STREAM,
         String.valueOf(e.getMessage()),
-        "Send it again; the target is as it was before.",
+        "Send it again; the target is unchanged.",
         e);
   }
 
@@ -90,7 +89,7 @@ public final class ApplyStream {
     DiffHeader header = stream.header();
     UUID origin = header.toId();
     if (origin == null) {
-      throw new DiffStreamException("the stream does not say what it leads to");
+      throw new DiffStreamException("the stream has no id for its result");
     }
     Resolver.Found found = find(header);
     if (found == null) {
@@ -118,12 +117,12 @@ public final class ApplyStream {
     if (!header.hasBase()) {
       throw new AlreadyExistsException(
           ProblemCode.DISK_EXISTS,
-          "the stream is a whole disk, and there is a disk '" + found.address() + "' already",
+          "the stream contains a whole disk, but disk '" + found.address() + "' exists already",
           "Name a disk that does not exist, or delete this one first.");
     }
   }
 
-  /// The sender should not fail for our having it already.
+  /// Drains a stream that is not needed, so that the sender does not fail.
   private static void readToEnd(DiffReader stream) throws IOException {
     boolean more = true;
     while (more) {
@@ -168,7 +167,7 @@ public final class ApplyStream {
         public void zero(long start, long length) {}
       };
 
-  /// The target; null where it is to be made.
+  /// The target; null if it must be created.
   private Resolver.@Nullable Found find(DiffHeader header) throws IOException {
     try {
       // An interrupted verb on the disk is dealt with before anything is asked of it, and so is one
@@ -185,11 +184,11 @@ public final class ApplyStream {
             ? new NotFoundException(
                 ProblemCode.DISK_NOT_FOUND,
                 e.reason(),
-                "The stream has only what changed since '"
+                "The stream contains only the changes since '"
                     + header.disk()
                     + "@"
                     + header.fromName()
-                    + "': make that here first, from a stream of all of it (--full).")
+                    + "'. Apply a --full stream of that snapshot first.")
             : e;
       }
       return null;
@@ -306,7 +305,7 @@ public final class ApplyStream {
     if (pool == null) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_ADDRESS,
-          "'" + target + "' is to be a new disk and names no pool",
+          "'" + target + "' is a new disk and needs a pool",
           "Write POOL/" + target.disk() + ".");
     }
     return pool;
@@ -317,8 +316,8 @@ public final class ApplyStream {
     if (wanted.isEmpty()) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_NAME,
-          "the stream leads to the disk as it was at some moment, which has no name",
-          "Say what the snapshot of it is to be called (--as NAME).");
+          "the stream contains no snapshot name",
+          "Name the new snapshot (--as NAME).");
     }
     return Names.check("snapshot", wanted);
   }
@@ -333,15 +332,15 @@ public final class ApplyStream {
     return new AlreadyExistsException(
         ProblemCode.SNAPSHOT_EXISTS,
         "a snapshot '" + found.address() + "@" + name + "' exists already, with other content",
-        "Choose another name for what comes (--as NAME).");
+        "Choose another name for the new snapshot (--as NAME).");
   }
 
   static void requireSize(long base, DiffHeader header) {
     if (base != header.fromSize()) {
       throw new RefusedException(
           ProblemCode.NOT_THE_BASE,
-          "the base has %d bytes here, and had %d at the sender".formatted(base, header.fromSize()),
-          "It is another state; name the right one.");
+          "the base has %d bytes here, but %d at the source".formatted(base, header.fromSize()),
+          "It is a different snapshot; name the right one (--base SNAP).");
     }
   }
 
@@ -357,9 +356,9 @@ public final class ApplyStream {
     if (!DiskDigest.same(expected, found)) {
       throw new DamagedException(
           ProblemCode.NOT_THE_BASE,
-          "the result is not what the sender has: its checksum differs, so the base here is not"
-              + " the sender's, or was changed",
-          "The target is as it was before. Send all of the disk (--full), or find the right base.");
+          "the result does not match the source: its checksum differs, so the base here is a"
+              + " different snapshot or was modified",
+          "The target is unchanged. Send the whole disk (--full), or find the right base.");
     }
   }
 
@@ -375,11 +374,11 @@ public final class ApplyStream {
         ProblemCode.NOT_THE_BASE,
         "disk '"
             + found.address()
-            + "' does not stand unchanged on its snapshot '"
+            + "' is in use or differs from its snapshot '"
             + base
-            + "', which the stream goes on from",
-        "Keep what it is now (--keep-as NAME), give that up (--discard), or leave the disk where it"
-            + " stands (--stay).");
+            + "', the base of the stream",
+        "Keep its changes (--keep-as NAME), discard them (--discard), or only add the snapshot"
+            + " (--stay).");
   }
 
   /// True if the disk is exactly what the snapshot is.
@@ -411,8 +410,8 @@ public final class ApplyStream {
     parts.reaper().collect(found.site(), found.disk().family(), false);
   }
 
-  /// After a run that was cut short between receiving and moving: goes on only from where that run
-  /// would have. A disk that has gone elsewhere since is left there.
+  /// Resumes a run that was interrupted between storing and moving. A disk that has changed since
+  /// is not moved.
   private boolean moveOn(SnapshotRow there) {
     if (spec.stay()) {
       return false;

@@ -174,7 +174,11 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
     if (!from.layers.contains(to.layers.getLast()) && !to.layers.contains(from.layers.getLast())) {
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
-          "'" + from.address + "' and '" + to.address + "' share no layer: they are of two trees",
+          "'"
+              + from.address
+              + "' and '"
+              + to.address
+              + "' share no layer: they belong to different trees",
           "Name two states of one disk, or of a disk and its clone. A snapshot is DISK@SNAP. To"
               + " send all of '"
               + to.address

@@ -19,7 +19,7 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the snapshot of the target that a stream goes on from: by its identity, which a received
+/// Finds the snapshot of the target that is the base of a stream: by its identity, which a received
 /// snapshot keeps; else by the digest of its content, where the stream has one.
 final class StreamBase {
   private final Parts parts;
@@ -60,8 +60,8 @@ final class StreamBase {
     return new RefusedException(
         ProblemCode.NOT_THE_BASE,
         "disk '" + found.address() + "' has no snapshot that is a copy of " + baseName(header),
-        "Send from a snapshot that both sides have, send all (--full), send with --base-checksum so"
-            + " that a copy made otherwise is known by its content, or name it (--base SNAP).");
+        "Send from a common snapshot or the whole disk (--full). If the base was copied by other"
+            + " means, send with --base-checksum or name it (--base SNAP).");
   }
 
   static RefusedException otherContent(Resolver.Found found, DiffHeader header) {
@@ -69,14 +69,14 @@ final class StreamBase {
         ProblemCode.NOT_THE_BASE,
         "neither disk '"
             + found.address()
-            + "' nor the snapshot that it stands on has the content of "
+            + "' nor its current snapshot has the content of "
             + baseName(header),
-        "Send from a snapshot that both sides have, or send all of it (--full).");
+        "Send from a common snapshot, or send the whole disk (--full).");
   }
 
   private static String baseName(DiffHeader header) {
     return header.fromName().isEmpty()
-        ? "the state that the stream goes on from"
+        ? "the stream's base"
         : "'" + header.disk() + "@" + header.fromName() + "'";
   }
 
