@@ -75,7 +75,10 @@ class VmReplicationTest {
       vm.write("vdb", 0, value, BLOCK);
       ReplicaLink.Results results = link.sendAll(what, Snapshotting.IF_CHANGED);
       assertThat(results.failed()).isEmpty();
-      assertThat(results.warnings()).singleElement().asString().contains("vdc", "not in a pool");
+      assertThat(results.warnings())
+          .singleElement()
+          .asString()
+          .contains("vdc", "is not replicated");
       assertReplicasAreOnTheOnlyVmSnapshot();
       assertThat(there.read("b", 0)).isEqualTo(value);
     }

@@ -3,6 +3,7 @@ package io.varve.engine.internal.copies;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import java.util.ArrayList;
@@ -35,12 +36,18 @@ record SourceGroup(
   private static SourceGroup of(Resolver resolver, VmView vm, Set<String> selected) {
     List<Resolver.Found> all = new ArrayList<>();
     List<String> leftOut = new ArrayList<>();
+    for (ExcludedDisk each : vm.excluded()) {
+      leftOut.add(
+          "disk %s is not replicated with VM '%s': the VM's snapshots cannot include it"
+              .formatted(each.label(), vm.name()));
+    }
+    if (vm.problem() != null) {
+      leftOut.add("VM '%s' may have more disks: %s".formatted(vm.name(), vm.problem()));
+    }
     for (VmDiskView each : vm.disks()) {
       String address = each.disk();
       if (address == null) {
-        leftOut.add(
-            "disk %s of VM '%s' is not replicated: it is not in a pool"
-                .formatted(each.device(), vm.name()));
+        // Named above.
         continue;
       }
       all.add(resolver.disk(DiskAddress.parseDisk(address)));

@@ -121,6 +121,7 @@ final class SourceSnapshots {
     Set<String> atomic =
         varve.vms().show(vm).snapshots().stream()
             .filter(view -> view.asked() != null)
+            .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
             .map(VmSnapshotView::name)
             .collect(Collectors.toSet());
     for (SnapshotView candidate : branches.values().iterator().next().reversed()) {
