@@ -56,8 +56,10 @@ class UntrustedTextIT {
 
   private static String bash(String script) throws IOException {
     String setup =
-        "set -e; export LC_ALL=C.UTF-8 PATH=$PWD:$PATH HOME=$PWD VARVE_HOME=$PWD/home\n"
-            + "unset XDG_CACHE_HOME XDG_CONFIG_HOME XDG_DATA_HOME\n";
+        """
+        set -e; export LC_ALL=C.UTF-8 PATH=$PWD:$PATH HOME=$PWD VARVE_HOME=$PWD/home
+        unset XDG_CACHE_HOME XDG_CONFIG_HOME XDG_DATA_HOME
+        """;
     return ToolRun.of(List.of("bash"), folder, setup + script).ok().out();
   }
 
