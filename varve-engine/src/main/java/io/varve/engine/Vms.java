@@ -110,9 +110,9 @@ public interface Vms {
   /// @throws RefusedException if no memory was kept, or a disk was written to since
   VmView resume(String name);
 
-  /// Removes the backing files from the managed save of a VM. It lists those that the guest had
-  /// open, and cannot be restored if one was merged away while the guest ran.
-  default void repairManagedSave(String name) {}
+  /// Removes the backing files from the managed saves of all reachable VMs. Each lists those that
+  /// its guest had open, and cannot be restored if one was merged away while the guest ran.
+  default void repairManagedSaves() {}
 
   /// What a disk is now, also while its VM runs. For readers that take their time: close it once
   /// nobody reads any more.

@@ -71,6 +71,7 @@ class PackageIT {
       assertThat(completedByZsh("varve snapshot revert one/shop@"))
           .isEqualTo("varve snapshot revert one/shop@clean");
     }
+    assertThat(folder.resolve("root/etc/libvirt/hooks/qemu.d/varve")).isExecutable();
     assertThat(run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
     assertThat(run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
         .contains("varve snapshot create shop@before\\-upgrade");

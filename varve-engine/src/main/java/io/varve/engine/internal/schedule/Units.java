@@ -15,7 +15,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
-import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -41,7 +40,6 @@ final class Units {
 
   private final Context context;
   private final PoolNotes notes;
-  private final List<String> savedVms = new ArrayList<>();
   private final List<PoolSite> sites = new ArrayList<>();
   private final List<Unit> units = new ArrayList<>();
   private final List<Schedule> schedules = new ArrayList<>();
@@ -82,11 +80,6 @@ final class Units {
 
   List<Schedule> schedules() {
     return schedules;
-  }
-
-  /// The VMs that have a managed save.
-  List<String> savedVms() {
-    return savedVms;
   }
 
   List<Problem> problems() {
@@ -159,9 +152,6 @@ final class Units {
     List<VmView> views = new ArrayList<>();
     try {
       views.addAll(vms.list());
-      views.stream()
-          .filter(vm -> vm.status() == VmStatus.SAVED)
-          .forEach(vm -> savedVms.add(vm.name()));
     } catch (VarveException e) {
       failed("VMs", e, Set.of());
     }

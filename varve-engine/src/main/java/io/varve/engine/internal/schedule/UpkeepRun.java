@@ -68,10 +68,10 @@ final class UpkeepRun {
         events.failed(problem.subject(), problem.text(), problem.cure());
       }
     }
-    for (String vm : dryRun ? List.<String>of() : units.savedVms()) {
-      events.attempt(
-          "VM " + vm, "its managed save was not checked", () -> varve.vms().repairManagedSave(vm));
+    if (!dryRun) {
+      events.attempt("VMs", "a managed save was not repaired", varve.vms()::repairManagedSaves);
     }
+
     List<Unit> selected =
         units.all().stream()
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))

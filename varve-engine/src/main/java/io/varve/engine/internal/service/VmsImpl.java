@@ -423,9 +423,9 @@ final class VmsImpl implements Vms {
   }
 
   @Override
-  public void repairManagedSave(String name) {
+  public void repairManagedSaves() {
     Problems.guard(() -> {
-      parts.definitions().dropBackingFiles(name);
+      parts.definitions().repairManagedSaves();
       return true;
     });
   }

@@ -199,10 +199,27 @@ public final class Definitions {
     }
   }
 
-  /// The same for all disks of one VM.
-  public void dropBackingFiles(String vm) throws IOException {
-    try (Runner runner = runners.connectGuest(vm)) {
-      dropBackingFiles(runner.vm(), _ -> true);
+  /// The same for all disks of reachable VMs that have a managed save.
+  ///
+  /// @throws BusyException if one could not be updated; the others were
+  public void repairManagedSaves() throws IOException {
+    List<String> failures = new ArrayList<>();
+    for (VmBook.Entry entry : defined()) {
+      try {
+        visit(
+            entry,
+            List.of(),
+            vm -> {
+              if (vm.vm().managedSave() != null) {
+                dropBackingFiles(vm.vm(), _ -> true);
+              }
+            });
+      } catch (BusyException e) {
+        failures.add(e.reason());
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw new BusyException(ProblemCode.BUSY, String.join("; ", failures), "Run: varve doctor");
     }
   }
 
