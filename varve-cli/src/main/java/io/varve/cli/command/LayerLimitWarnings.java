@@ -11,10 +11,10 @@ import java.util.function.Predicate;
 final class LayerLimitWarnings {
   private LayerLimitWarnings() {}
 
-  /// For `upkeep` and `doctor`: disks that have used half of the limit, which leaves an hourly
-  /// schedule four days.
+  /// For `upkeep` and `doctor`: disks that have used half of the limit, which at 200 layers leaves
+  /// an hourly schedule four days.
   static List<String> due(Session session, Predicate<String> pools) {
-    return warnings(session, each -> pools.test(pool(each)) && each.counted() >= each.limit() / 2);
+    return warnings(session, each -> pools.test(pool(each)) && each.counted() >= each.safe() / 2);
   }
 
   /// For `schedule set`: every disk of the schedule that the limit applies to.
@@ -45,23 +45,23 @@ final class LayerLimitWarnings {
 
   static String text(VmLayerCount count) {
     String remedy =
-        count.depth() >= count.limit() / 2
+        count.depth() >= count.safe() / 2
             ? "Delete snapshots to shorten its %d layers, then shut the VM down and start it."
                 .formatted(count.depth())
             : "Deleting snapshots does not reset that count; shutting the VM down does.";
-    return """
-    libvirt allows %d more snapshots of %s while VM %s runs (%d of %d layers). %s Disks from \
-    varve serve have no such limit: varve attach %s --vm %s\
-    """
-        .formatted(
-            count.snapshotsLeft(),
-            count.disk(),
-            count.vm(),
-            count.counted(),
-            count.limit(),
-            remedy,
-            ShellWord.of(count.disk()),
-            ShellWord.of(count.vm()));
+    return "%s %s Disks from varve serve have no such limit: varve attach %s --vm %s"
+        .formatted(limit(count), remedy, ShellWord.of(count.disk()), ShellWord.of(count.vm()));
+  }
+
+  private static String limit(VmLayerCount count) {
+    if (count.safe() < count.limit()) {
+      return ("libvirt counts %d layers of %s. Above %d, libvirt 10.8 to 11.10 does not start VM"
+                  + " %s, and stops it when the daemon restarts, unless it has the fix from libvirt"
+                  + " 12.0.")
+          .formatted(count.counted(), count.disk(), count.safe(), count.vm());
+    }
+    return "libvirt allows %d more snapshots of %s while VM %s runs (%d of %d layers)."
+        .formatted(count.snapshotsLeft(), count.disk(), count.vm(), count.counted(), count.limit());
   }
 
   /// Prints to standard error. JSON output has a `warnings` field instead.

@@ -37,6 +37,12 @@ public interface RunningVm extends AutoCloseable {
     return 800;
   }
 
+  /// Less than [#mostLayers] if this version of the hypervisor may fail on deeper chains. Varve
+  /// warns about those and does not refuse them.
+  default int safeLayers() throws VmException {
+    return mostLayers();
+  }
+
   /// The number of layers that count against [#mostLayers] regardless of merges. libvirt keeps
   /// every layer that a disk has had since the VM started. Zero if merged layers are released.
   default int countedLayers(VmDisk disk) throws VmException {

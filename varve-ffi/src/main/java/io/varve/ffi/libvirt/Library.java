@@ -29,6 +29,7 @@ import java.util.Optional;
 /// @param close `int virConnectClose(virConnectPtr conn)`
 /// @param hypervisor `const char *virConnectGetType(virConnectPtr conn)`, which stays libvirt's
 /// @param version `int virConnectGetVersion(virConnectPtr conn, unsigned long *hvVer)`
+/// @param libraryVersion `int virConnectGetLibVersion(virConnectPtr conn, unsigned long *libVer)`
 /// @param lookup `virDomainPtr virDomainLookupByName(virConnectPtr conn, const char *name)`
 /// @param lookupByUuid `virDomainPtr virDomainLookupByUUIDString(virConnectPtr conn, const char
 ///   *uuidstr)`
@@ -101,6 +102,7 @@ record Library(
     MethodHandle close,
     MethodHandle hypervisor,
     MethodHandle version,
+    MethodHandle libraryVersion,
     MethodHandle lookup,
     MethodHandle lookupByUuid,
     MethodHandle domains,
@@ -167,6 +169,7 @@ record Library(
         returnsInt(libvirt, "virConnectClose", ADDRESS),
         returnsPointer(libvirt, "virConnectGetType", ADDRESS),
         returnsInt(libvirt, "virConnectGetVersion", ADDRESS, ADDRESS),
+        returnsInt(libvirt, "virConnectGetLibVersion", ADDRESS, ADDRESS),
         returnsPointer(libvirt, "virDomainLookupByName", ADDRESS, ADDRESS),
         returnsPointer(libvirt, "virDomainLookupByUUIDString", ADDRESS, ADDRESS),
         returnsInt(libvirt, "virConnectListAllDomains", ADDRESS, ADDRESS, JAVA_INT),

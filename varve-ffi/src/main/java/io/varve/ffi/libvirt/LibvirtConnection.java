@@ -58,6 +58,16 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
+  /// The version of the libvirt daemon, encoded like [#version].
+  public long libraryVersion() throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment version = arena.allocate(ValueLayout.JAVA_LONG);
+      library.number(() -> (int) library.libraryVersion().invokeExact(connection, version));
+      return version.get(ValueLayout.JAVA_LONG, 0);
+    }
+  }
+
   /// `virConnectGetCapabilities`: the XML that describes the host.
   public String capabilities() throws LibvirtException {
     MemorySegment connection = pointer();

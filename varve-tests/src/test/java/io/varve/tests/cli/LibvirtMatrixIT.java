@@ -265,30 +265,6 @@ class LibvirtMatrixIT {
   }
 
   @Test
-  void theLayerLimitIsAnnouncedAndThenRefusedCleanly() throws IOException {
-    try (LibvirtBed bed = new LibvirtBed(daemon)) {
-      bed.disk("web");
-      bed.snapshots("web", 199);
-      bed.define("web", "<devices>" + LibvirtBed.diskXml(bed.file("web"), "vda") + "</devices>");
-      bed.start("web");
-      bed.cli.ok("snapshot", "delete", "web@s1", "--yes", "--grace", "0");
-      Path active = bed.file("web");
-
-      assertThat(bed.cli.run("vm", "snapshot", "web@more").err())
-          .contains("200 layers", "varve serve");
-      assertThat(bed.file("web")).isEqualTo(active);
-      for (String command : List.of("doctor", "upkeep", "schedule set p --keep 24h")) {
-        assertThat(bed.cli.ok(command.split(" ")).err())
-            .contains("libvirt allows 0 more snapshots of p/web", "varve serve");
-      }
-
-      bed.virsh("destroy", "web");
-      assertThat(bed.cli.ok("doctor", "--json").json().get("warnings").toString())
-          .contains("allows 1 more");
-    }
-  }
-
-  @Test
   void aServedVmIsShownClonedAndDetachedLikeOthers() throws IOException {
     try (LibvirtBed bed = new LibvirtBed(daemon)) {
       bed.define("web", tunedDisks(bed));

@@ -118,6 +118,15 @@ final class LibvirtVm implements RunningVm {
     return 200;
   }
 
+  /// libvirt 10.8 to 11.10 cannot parse QEMU's description of a deeper chain, which it reads when
+  /// it starts a VM and when its daemon reconnects to one. The fix in 12.0 may have been
+  /// backported.
+  @Override
+  public int safeLayers() throws VmException {
+    long version = answer(domain.connection()::libraryVersion);
+    return version >= 10_008_000 && version < 12_000_000 ? 25 : mostLayers();
+  }
+
   @Override
   public int countedLayers(VmDisk disk) throws VmException {
     return answer(domain::now).disk(disk.device()).map(each -> each.chain().size()).orElse(0);

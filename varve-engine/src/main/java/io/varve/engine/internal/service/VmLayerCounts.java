@@ -46,7 +46,12 @@ final class VmLayerCounts {
         int counted = Math.max(depth, runner.vm().countedLayers(disk));
         counts.add(
             new VmLayerCount(
-                runner.name(), found.address(), counted, depth, runner.vm().mostLayers()));
+                runner.name(),
+                found.address(),
+                counted,
+                depth,
+                runner.vm().mostLayers(),
+                runner.vm().safeLayers()));
       }
     }
     return counts;

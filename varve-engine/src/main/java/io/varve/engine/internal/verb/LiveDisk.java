@@ -60,6 +60,16 @@ public record LiveDisk(Resolver.Found found, VmDisk open) {
               .formatted(found.address(), depth),
           "Delete snapshots that are not needed: their layers merge while the VM runs.");
     }
+    int safe = runner.vm().safeLayers();
+    if (counted >= safe) {
+      context
+          .config()
+          .progress()
+          .warning(
+              ("libvirt counts more than %d layers of %s: unless patched, this version stops VM"
+                   + " '%s' when its daemon restarts. See varve doctor")
+                  .formatted(safe, found.address(), runner.name()));
+    }
   }
 
   /// The disks as the VM told of them.

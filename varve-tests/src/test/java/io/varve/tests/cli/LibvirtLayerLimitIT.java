@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// A VM whose disk has as many layers as the installed libvirt can start with.
+@Tag("interop")
+class LibvirtLayerLimitIT {
+  @Test
+  void theLimitIsAnnounced() throws IOException {
+    try (LibvirtDaemon daemon = LibvirtDaemon.start();
+        LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.disk("web");
+      if (bed.virsh("--version").matches("(?s)(10\\.(8|9|10)|11)\\..*")) {
+        shallowLimit(bed);
+      } else {
+        usualLimit(bed);
+      }
+    }
+  }
+
+  private static void usualLimit(LibvirtBed bed) throws IOException {
+    start(bed, 200);
+    bed.cli.ok("snapshot", "delete", "web@s1", "--yes", "--grace", "0");
+    Path active = bed.file("web");
+
+    assertThat(bed.cli.run("vm", "snapshot", "web@more").err())
+        .contains("200 layers", "varve serve");
+    assertThat(bed.file("web")).isEqualTo(active);
+    assertWarnings(bed, "libvirt allows 0 more snapshots of p/web");
+
+    bed.virsh("destroy", "web");
+    assertThat(bed.cli.ok("doctor", "--json").json().get("warnings").toString())
+        .contains("allows 1 more");
+  }
+
+  private static void shallowLimit(LibvirtBed bed) throws IOException {
+    start(bed, 25);
+    assertWarnings(bed, "libvirt counts 25 layers of p/web. Above 25");
+    assertThat(bed.cli.ok("vm", "snapshot", "web@more").err()).contains("more than 25 layers");
+  }
+
+  private static void start(LibvirtBed bed, int layers) throws IOException {
+    bed.snapshots("web", layers - 1);
+    bed.define("web", "<devices>" + LibvirtBed.diskXml(bed.file("web"), "vda") + "</devices>");
+    bed.start("web");
+  }
+
+  private static void assertWarnings(LibvirtBed bed, String text) {
+    for (String command : List.of("doctor", "upkeep", "schedule set p --keep 24h")) {
+      assertThat(bed.cli.ok(command.split(" ")).err()).contains(text, "varve serve");
+    }
+  }
+}
