@@ -50,7 +50,9 @@ ln -s /given/varve-dist .
 page install '/^dev.package$/d; s/tar.xz/tar.gz/'
 
 # The guest fits into the first sector and counts in the second. ext4 uses neither.
-mkdir -p files/etc/nginx /var/lib/libvirt/images /mnt/lun7 /backup
+mkdir -p files/etc/nginx /srv/images /mnt/lun7 /backup
+# Here /var is a file system of its own, and adoption needs the images on that of the pool.
+ln -s /srv/images /var/lib/libvirt/images
 echo '127.0.0.1 localhost' >files/etc/hosts
 head -c 16M /dev/urandom >files/data
 mke2fs -q -t ext4 -d files system.raw 64M
@@ -109,7 +111,7 @@ for disk in app-001 app-007 app-020; do same system.raw $disk; done
 # Schedules. The timer of systemd comes round; here more often than as shipped.
 mkdir -p /etc/systemd/system/varve-upkeep.timer.d
 printf '[Timer]\nOnCalendar=*:*:0/5\n' >/etc/systemd/system/varve-upkeep.timer.d/often.conf
-page schedules
+page schedules '/^varve upkeep$/d'
 for ((i = 0; i < 100; i++)); do
   ! journalctl -o cat -u varve-upkeep | grep -q Finished || break
   sleep 1
