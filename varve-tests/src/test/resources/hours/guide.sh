@@ -153,6 +153,7 @@ page external-storage
 mkdir /mnt/usb
 mount -t tmpfs -o size=160M usb /mnt/usb
 varve pool create usb /mnt/usb/varve
+varve copy forget vm:shop backup@nas:vault
 varve copy forget main backup@nas:vault
 varve schedule set main --keep none
 varve schedule set main/app-007 --keep 6h,7d
