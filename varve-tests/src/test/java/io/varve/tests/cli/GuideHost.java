@@ -106,7 +106,10 @@ final class GuideHost implements Closeable {
             .replace(libvirt.uri() + "#", "")
             .replace(" -c '" + libvirt.uri() + "'", "")
             .replace(root + "/" + VM_HOST, "/var/lib/varve")
-            .replace(root.toString(), ""));
+            .replace(root.toString(), "")
+            .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
+            // Depends on the machine that runs the test.
+            .replaceAll("(?m)^.* is nearly full.*\n", ""));
   }
 
   private String localized(String printed) throws IOException {
