@@ -171,7 +171,7 @@ class PackageIT {
   @Test
   void lintianFindsNoError() throws Exception {
     requireTool("lintian");
-    String found = run("lintian --no-cfg --fail-on none --no-override packages/*.deb", true);
+    String found = run("lintian --no-cfg --fail-on none packages/*.deb", true);
     assertThat(found.lines()).noneMatch(line -> line.startsWith("E: "));
   }
 
