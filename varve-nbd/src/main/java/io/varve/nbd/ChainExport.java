@@ -33,7 +33,7 @@ public final class ChainExport implements Export {
   private final String description;
   private final Predicate<String> offered;
 
-  /// Null if the disk keeps its size.
+  /// Null if the disk cannot be resized.
   private final @Nullable SizeLimits limits;
 
   private ChainExport(
@@ -139,7 +139,7 @@ public final class ChainExport implements Export {
   @Override
   public void resize(long size) throws IOException {
     if (limits == null || readOnly) {
-      throw new NbdErrorException(ErrorNumber.EPERM, "the disk keeps its size");
+      throw new NbdErrorException(ErrorNumber.EPERM, "the disk cannot be resized");
     }
     if (size == disk.size()) {
       return;

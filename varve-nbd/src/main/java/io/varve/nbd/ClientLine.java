@@ -64,7 +64,7 @@ final class ClientLine implements Closeable {
     } while (!header.done());
     finish(Command.READ, offset);
     if (filled != length) {
-      throw new ProtocolException("%s: %d bytes of %d came".formatted(server, filled, length));
+      throw new ProtocolException("%s: received %d of %d bytes".formatted(server, filled, length));
     }
     dst.position(start + length);
   }

@@ -30,10 +30,10 @@ public record ClientOptions(
   public ClientOptions {
     contexts = List.copyOf(contexts);
     if (connections < 1) {
-      throw new IllegalArgumentException("a client without a connection");
+      throw new IllegalArgumentException("the number of connections must be positive");
     }
     if (handshake.isNegative() || handshake.isZero()) {
-      throw new IllegalArgumentException("a server without time to answer");
+      throw new IllegalArgumentException("the timeout must be positive");
     }
   }
 

@@ -63,7 +63,7 @@ final class Handshake {
     }
     int flags = in.bytes().getInt();
     if ((flags & ~(Greeting.FIXED_NEWSTYLE | Greeting.NO_ZEROES)) != 0) {
-      throw new ProtocolException("unknown flags of the client: %#x".formatted(flags));
+      throw new ProtocolException("unknown client flags: %#x".formatted(flags));
     }
     padding = (flags & Greeting.NO_ZEROES) == 0;
     while (agreed == null && in.need(Option.HEADER, this::send)) {
@@ -85,14 +85,14 @@ final class Handshake {
   private boolean option() throws IOException {
     ByteBuffer bytes = in.bytes();
     if (bytes.getLong() != Greeting.OPTIONS_FOLLOW) {
-      throw new ProtocolException("an option does not begin as one");
+      throw new ProtocolException("invalid option magic");
     }
     int option = bytes.getInt();
     long length = Integer.toUnsignedLong(bytes.getInt());
     if (length > LONGEST) {
       in.skip(length, this::send);
       if (option == Option.EXPORT_NAME) {
-        throw new ProtocolException("the name of an export is too long");
+        throw new ProtocolException("the export name is too long");
       }
       error(option, OptionReply.TOO_BIG, "at most " + LONGEST + " bytes of data");
       return true;
@@ -125,7 +125,7 @@ final class Handshake {
         if (option == Option.EXPORT_NAME) {
           throw new ProtocolException("the client asked for an export without TLS");
         }
-        error(option, OptionReply.TLS_REQUIRED, "this server wants TLS first");
+        error(option, OptionReply.TLS_REQUIRED, "this server requires TLS");
         return;
       }
       switch (option) {
@@ -136,11 +136,11 @@ final class Handshake {
         case Option.STRUCTURED_REPLY -> structured(data);
         case Option.EXTENDED_HEADERS -> extended(data);
         case Option.LIST_META_CONTEXT, Option.SET_META_CONTEXT -> contexts(option, data);
-        default -> error(option, OptionReply.UNSUPPORTED, "unknown to this server");
+        default -> error(option, OptionReply.UNSUPPORTED, "unsupported option");
       }
     } catch (BadOptionException e) {
       if (option == Option.EXPORT_NAME) {
-        throw new ProtocolException("name of an export: " + e.getMessage());
+        throw new ProtocolException("invalid export name: " + e.getMessage());
       }
       error(option, OptionReply.INVALID, e.getMessage());
     }
@@ -149,7 +149,7 @@ final class Handshake {
   /// The old way to choose a disk, which cannot be refused but by the end of the connection.
   private void exportName(String name) throws IOException {
     if (extended) {
-      throw new ProtocolException("with extended headers an export is chosen by GO");
+      throw new ProtocolException("extended headers require NBD_OPT_GO");
     }
     Exports.Opened opened = exports.open(name, peer);
     agreeOn(name, opened);
@@ -194,7 +194,7 @@ final class Handshake {
     if (tls == null) {
       error(Option.STARTTLS, OptionReply.POLICY, "this server has no certificate");
     } else if (encrypted) {
-      error(Option.STARTTLS, OptionReply.INVALID, "TLS has begun already");
+      error(Option.STARTTLS, OptionReply.INVALID, "TLS is already active");
     } else {
       reply(Option.STARTTLS, OptionReply.ACK, 0);
       send();
@@ -210,9 +210,9 @@ final class Handshake {
     data.requireEnd();
     if (extended) {
       error(
-          Option.STRUCTURED_REPLY, OptionReply.EXTENDED_REQUIRED, "extended headers are agreed on");
+          Option.STRUCTURED_REPLY, OptionReply.EXTENDED_REQUIRED, "extended headers are already negotiated");
     } else if (structured) {
-      error(Option.STRUCTURED_REPLY, OptionReply.INVALID, "structured replies are agreed on");
+      error(Option.STRUCTURED_REPLY, OptionReply.INVALID, "structured replies are already negotiated");
     } else {
       structured = true;
       reply(Option.STRUCTURED_REPLY, OptionReply.ACK, 0);
@@ -222,7 +222,7 @@ final class Handshake {
   private void extended(OptionData data) throws IOException, BadOptionException {
     data.requireEnd();
     if (extended) {
-      error(Option.EXTENDED_HEADERS, OptionReply.INVALID, "extended headers are agreed on");
+      error(Option.EXTENDED_HEADERS, OptionReply.INVALID, "extended headers are already negotiated");
     } else {
       structured = true;
       extended = true;
@@ -248,7 +248,7 @@ final class Handshake {
     try {
       BlockSizes blocks = export.blockSizes();
       if (!sizes && blocks.minimum() > 1) {
-        error(option, OptionReply.BLOCK_SIZE_REQUIRED, "requests are to be aligned");
+        error(option, OptionReply.BLOCK_SIZE_REQUIRED, "requests must be aligned");
         return;
       }
       describe(option, name, opened, blocks);
@@ -300,7 +300,7 @@ final class Handshake {
     }
     data.requireEnd();
     if (!structured) {
-      error(option, OptionReply.INVALID, "structured replies have to come first");
+      error(option, OptionReply.INVALID, "structured replies must be negotiated first");
       return;
     }
     Exports.Opened opened = open(option, name);

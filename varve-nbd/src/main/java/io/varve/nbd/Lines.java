@@ -184,7 +184,7 @@ final class Lines implements Closeable {
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw new IOException("interrupted while it waited for the server", e);
+      throw new IOException("interrupted while waiting for the server", e);
     } finally {
       lock.unlock();
     }

@@ -182,7 +182,7 @@ public final class NbdClient implements Storage {
   public void resize(long size) throws IOException {
     requireWritable();
     if (size < 0) {
-      throw new IllegalArgumentException("%s: size %d is below zero".formatted(name, size));
+      throw new IllegalArgumentException("%s: size %d is negative".formatted(name, size));
     }
     if (!can(ExportFlag.RESIZE)) {
       throw new NbdErrorException(
@@ -447,7 +447,7 @@ public final class NbdClient implements Storage {
       long before = search.at;
       status(Export.ALLOCATION, before, size - before, search);
       if (search.at == before && search.length == 0) {
-        throw new IOException(name + ": the server does not tell what the disk is made of");
+        throw new IOException(name + ": the server does not support block status");
       }
     }
     long length = Math.min(search.length, size - search.at);

@@ -65,7 +65,7 @@ final class OptionData {
 
   private void requireLeft(int length) throws BadOptionException {
     if (length < 0 || length > data.remaining()) {
-      throw new BadOptionException("the data end too early");
+      throw new BadOptionException("the option data is truncated");
     }
   }
 }

@@ -39,7 +39,7 @@ final class PlainWire implements Wire {
             .start(() -> {
               try {
                 Thread.sleep(most);
-                late = "%s, and %d s are over".formatted(failure, most.toSeconds());
+                late = "%s (timed out after %d s)".formatted(failure, most.toSeconds());
                 socket.close();
               } catch (InterruptedException | IOException _) {
                 // In time, or gone already.

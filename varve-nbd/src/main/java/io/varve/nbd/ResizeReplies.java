@@ -37,14 +37,14 @@ record ResizeReplies(
       throw new NbdErrorException(ErrorNumber.EPERM, "the disk is read-only");
     }
     if (!export.resizable()) {
-      throw invalid("the disk keeps its size");
+      throw invalid("the disk cannot be resized");
     }
     if ((request.flags() & ~Command.FUA) != 0 || request.length() != 0) {
-      throw invalid("a resize has no length, and no flag but FUA");
+      throw invalid("a resize must have length 0 and no flag except FUA");
     }
     int block = export.blockSizes().minimum();
     if (request.offset() < 0 || request.offset() % block != 0) {
-      throw invalid("a size is a multiple of %d bytes, and below 2^63".formatted(block));
+      throw invalid("the size must be a multiple of %d bytes, and below 2^63".formatted(block));
     }
   }
 

@@ -51,7 +51,7 @@ public record ServerOptions(
   private static void requireBytes(int bytes) {
     if (bytes < LEAST_BYTES || bytes > MOST_BYTES) {
       throw new IllegalArgumentException(
-          "%d bytes are not within %d and %d".formatted(bytes, LEAST_BYTES, MOST_BYTES));
+          "%d bytes is out of range: use %d to %d".formatted(bytes, LEAST_BYTES, MOST_BYTES));
     }
   }
 

@@ -12,7 +12,7 @@ record SizeLimits(long most, boolean mayShrink) {
 
   SizeLimits {
     if (most < 0) {
-      throw new IllegalArgumentException("the greatest size is below zero: " + most);
+      throw new IllegalArgumentException("the maximum size is negative: " + most);
     }
   }
 
@@ -20,7 +20,7 @@ record SizeLimits(long most, boolean mayShrink) {
   void require(long from, long to) throws NbdErrorException {
     if (to < 0 || to % SECTOR != 0) {
       throw new NbdErrorException(
-          ErrorNumber.EINVAL, "a size is a multiple of %d bytes".formatted(SECTOR));
+          ErrorNumber.EINVAL, "the size must be a multiple of %d bytes".formatted(SECTOR));
     }
     if (to > from && to > most) {
       throw new NbdErrorException(

@@ -78,7 +78,7 @@ final class TlsWire implements Wire {
           || status == HandshakeStatus.NEED_UNWRAP_AGAIN) {
         try {
           if (unwrap(plain.clear()) < 0) {
-            throw new EOFException("the peer ended while TLS began");
+            throw new EOFException("the peer disconnected during the TLS handshake");
           }
         } catch (SSLException e) {
           throw tellPeer(e);
@@ -148,7 +148,7 @@ final class TlsWire implements Wire {
         continue;
       }
       if (result.getStatus() == Status.BUFFER_OVERFLOW) {
-        throw new IOException("a packet of TLS is longer than it may be");
+        throw new IOException("a TLS record is too long");
       }
       if (result.bytesProduced() > 0) {
         return result.bytesProduced();
@@ -181,7 +181,7 @@ final class TlsWire implements Wire {
         }
         if (closed) {
           if (src.hasRemaining()) {
-            throw new IOException("the peer has ended TLS");
+            throw new IOException("the peer closed the TLS session");
           }
           return;
         }
