@@ -6,6 +6,7 @@ import io.varve.engine.model.JobWindow;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Work that verbs leave behind: merges of layers whose names are gone, and the like.
@@ -36,6 +37,14 @@ public interface Jobs {
   ///
   /// @param pool of this pool alone, or null for all
   List<JobView> runAll(@Nullable String pool);
+
+  /// Like [#runAll(String)], and reports each failure to free deleted snapshots whose undelete
+  /// period has ended.
+  ///
+  /// @param notFreed receives what was not done, and why
+  default List<JobView> runAll(@Nullable String pool, BiConsumer<String, VarveException> notFreed) {
+    return runAll(pool);
+  }
 
   /// Runs these jobs and all others of disks that share layers with theirs, also those that come in
   /// meanwhile. Returns what became of each. A caller that deletes something runs what that left,

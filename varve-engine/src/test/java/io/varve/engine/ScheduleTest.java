@@ -236,6 +236,25 @@ class ScheduleTest {
   }
 
   @Test
+  void aFailureToFreeDeletedSnapshotsIsReported() {
+    varve.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+    varve.snapshots().delete(List.of(at("a@s")), Duration.ofHours(1));
+    pass(Duration.ofHours(2));
+    Varve failing =
+        Varve.open(
+            bed.config
+                .withClock(() -> now)
+                .withSteps((_, _) -> {
+                  throw new StoreException(ProblemCode.IO_ERROR, "bad sector", "", null);
+                }));
+    List<String> reasons = new ArrayList<>();
+
+    failing.jobs().runAll(null, (_, e) -> reasons.add(e.reason()));
+
+    assertThat(reasons).containsExactly("bad sector");
+  }
+
+  @Test
   void anUnreadableScheduleFailsAndLeavesItsDiskAlone() throws Exception {
     schedule("a", "24h");
     live(Duration.ofHours(2));

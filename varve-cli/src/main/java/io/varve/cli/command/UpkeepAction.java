@@ -100,7 +100,7 @@ final class UpkeepAction extends Action {
           List<JobView> jobs = new ArrayList<>();
           // Pool by pool, so that a damaged one stops no other.
           for (String each : pool == null ? pools(session) : List.of(pool)) {
-            attempt(session, each, () -> jobs.addAll(session.varve().jobs().runAll(each)));
+            attempt(session, each, () -> jobs.addAll(runJobs(session, each)));
           }
           return jobs;
         };
@@ -117,6 +117,10 @@ final class UpkeepAction extends Action {
     }
   }
 
+  private List<JobView> runJobs(Session session, String name) {
+    return session.varve().jobs().runAll(name, (what, e) -> failed(session, name, what + ": ", e));
+  }
+
   private static List<String> pools(Session session) {
     return session.varve().pools().list().stream().map(PoolView::name).toList();
   }
@@ -131,10 +135,15 @@ final class UpkeepAction extends Action {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      hear(
-          session,
-          new UpkeepEvent(Kind.FAILED, subject, List.of(), e.reason(), e.cure(), 0, List.of()));
+      failed(session, subject, "", e);
     }
+  }
+
+  private void failed(Session session, String subject, String prefix, VarveException e) {
+    hear(
+        session,
+        new UpkeepEvent(
+            Kind.FAILED, subject, List.of(), prefix + e.reason(), e.cure(), 0, List.of()));
   }
 
   private synchronized void hear(Session session, UpkeepEvent event) {

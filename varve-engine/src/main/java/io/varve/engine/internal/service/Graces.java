@@ -15,6 +15,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeletePreview;
@@ -35,6 +36,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Deleted snapshots that can come back for a time. Until that is over, and a job collects them,
@@ -146,7 +148,7 @@ final class Graces {
 
   /// Collects those whose time is over, in a pool or in all, so that jobs can move what others
   /// read. What is in use now waits for the next time.
-  void collectDue(@Nullable UUID only) {
+  void collectDue(@Nullable UUID only, BiConsumer<String, VarveException> failed) {
     for (PoolRow pool : parts.context().read(tx -> tx.pools())) {
       PoolSite site = new PoolSite(pool);
       if ((only == null || only.equals(pool.id())) && Files.exists(site.root())) {
@@ -155,7 +157,9 @@ final class Graces {
             parts.journal().recover(site, family);
             parts.reaper().collect(site, family, false);
           } catch (IOException | VarveException e) {
-parts.context().warn("deleted snapshots in pool %s were not collected".formatted(pool.name()), e);
+            failed.accept(
+                "deleted snapshots in pool %s were not collected".formatted(pool.name()),
+                Problems.of(e));
           }
         }
       }

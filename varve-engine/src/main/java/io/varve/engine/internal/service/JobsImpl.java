@@ -6,6 +6,7 @@ import io.varve.engine.Jobs;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
@@ -33,6 +34,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -85,9 +87,14 @@ public final class JobsImpl implements Jobs {
 
   @Override
   public List<JobView> runAll(@Nullable String pool) {
+    return runAll(pool, context::warn);
+  }
+
+  @Override
+  public List<JobView> runAll(@Nullable String pool, BiConsumer<String, VarveException> notFreed) {
     return Problems.guard(() -> {
       UUID only = pool == null ? null : resolver.pool(pool).row().id();
-      graces.collectDue(only);
+      graces.collectDue(only, notFreed);
       staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);
       return views(runner.runAll(row -> only == null || row.pool().equals(only)));
