@@ -60,8 +60,7 @@ warn(session, "pool " + pool, e);
   }
 
   static void warn(Session session, String subject, VarveException cause) {
-    String message = "warning: the space of %s is unknown: %s".formatted(subject, cause.reason());
-    session.terminal().err().println(message);
+    EngineWarnings.print(session.terminal(), "the space of %s is unknown: %s".formatted(subject, cause.reason()));
   }
 
   @Nullable SpaceAccount of(String address) {

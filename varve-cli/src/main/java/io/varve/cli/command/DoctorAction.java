@@ -115,6 +115,6 @@ final class DoctorAction extends Action {
     }
     return each.repair() != null
         ? "--fix would: " + each.repair()
-        : "fix: " + CureText.of(each.cure());
+        : "cure: " + CureText.of(each.cure());
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.cli.text.Words;
+import java.util.List;
 import io.varve.cli.Terminal;
 import io.varve.engine.ProgressListener;
 import java.util.HashSet;
@@ -31,7 +33,14 @@ final class EngineWarnings implements ProgressListener {
       printed.clear();
     }
     if (printed.add(message)) {
-      terminal.err().println("warning: " + message);
+      print(terminal, message);
     }
+  }
+
+  /// Wraps the warning on a terminal; a log gets it as one line.
+  static void print(Terminal terminal, String message) {
+    String text = "warning: " + message;
+    List<String> lines = terminal.tty().err() ? Words.wrap(text, terminal.columns()) : List.of(text);
+    lines.forEach(terminal.err()::println);
   }
 }

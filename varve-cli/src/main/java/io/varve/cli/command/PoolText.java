@@ -127,7 +127,7 @@ final class PoolText {
       }
       verbs.row(verb.words(), (verdict.allowed() ? "yes: " : "no: ") + verdict.reason());
       if (!verdict.allowed() && !verdict.cure().isEmpty()) {
-        verbs.row("", "fix: " + CureText.of(verdict.cure()));
+        verbs.row("", "cure: " + CureText.of(verdict.cure()));
       }
     }
     return session.table(verbs, "  ");

@@ -82,7 +82,7 @@ class CliTourIT {
     varve.ok("snapshot", "revert", "d@one", "--yes");
     assertThat(read("d", "1M", 5)).isEqualTo("first");
     assertThat(varve.ok("snapshot", "delete", "d@one", "--yes").out())
-        .contains("freed inside the file");
+        .contains("freed inside the image");
     assertThat(read("d", "1M", 5)).isEqualTo("first");
   }
 
@@ -135,14 +135,14 @@ class CliTourIT {
     assertThat(varve.ok("snapshot", "delete", "d@one..two", "--dry-run").out())
         .contains("deleting d@one, d@two: ")
         .contains("d@two, d@one: merged")
-        .contains("stays as it is: d@three")
+        .contains("not affected: d@three")
         .contains("nothing was changed");
     assertThat(varve.ok("disk", "delete", "d", "--with-snapshots", "--dry-run").out())
         .contains("deleting main/d and its 3 snapshots: ")
-        .contains("d@one: its file goes")
+        .contains("d@one: its file is deleted")
         .contains("nothing was changed");
     assertThat(varve.ok("snapshot", "delete", "d@one..two", "--yes", "--background").out())
-        .contains("a job moves its data");
+        .contains("a job will merge its data");
     assertThat(varve.ok("job", "list").out()).contains("merge").contains("queued");
     assertThat(varve.ok("job", "list", "--json").out()).contains("\"state\" : \"queued\"");
     String job = varve.ok("job", "list", "-H").out().split("\t", 2)[0];
@@ -150,7 +150,7 @@ class CliTourIT {
     assertThat(varve.ok("job", "run").out()).contains("1 job for later");
     varve.ok("job", "resume", job);
     assertThat(varve.ok("job", "run").out()).contains("done;");
-    assertThat(varve.ok("job", "list").out()).contains("nothing is left to be done");
+    assertThat(varve.ok("job", "list").out()).contains("no unfinished jobs");
     assertThat(varve.ok("job", "wait").out()).contains("nothing to wait for");
     assertThat(read("d@three", "1M", 5)).isEqualTo("three");
   }
@@ -217,7 +217,7 @@ class CliTourIT {
     write("d", "0", "kept");
     varve.ok("snapshot", "create", "d@one");
     Path image = Path.of(varve.ok("disk", "show", "d", "--json").json().get("file").asString());
-    assertThat(varve.ok("disk", "unregister", "d").out()).contains("handed back");
+    assertThat(varve.ok("disk", "unregister", "d").out()).contains("unregistered");
     assertThat(image).exists();
     varve.refused(1, "disk", "show", "d");
     varve.ok("disk", "register", "san/again", image.toString());

@@ -87,7 +87,7 @@ class DiffApplyIT {
     byte[] whole = stream("--full", "d@mon");
     Files.write(cut, Arrays.copyOf(whole, whole.length - 7));
     assertThat(there.refused(1, "disk", "apply", "far/d", cut.toString()).err())
-        .contains("ends early");
+        .contains("truncated");
     assertThat(there.ok("disk", "list", "--json").json().get("disks").size()).isZero();
     here.refused(2, "snapshot", "diff", "d@mon");
     here.refused(2, "snapshot", "diff", "--full", "d@mon", "d", "--stream");

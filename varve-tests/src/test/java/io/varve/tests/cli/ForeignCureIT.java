@@ -163,7 +163,7 @@ class ForeignCureIT {
     image("split.vmdk", "vmdk", "-o", "subformat=twoGbMaxExtentSparse");
     image("flat.vmdk", "vmdk", "-o", "subformat=twoGbMaxExtentFlat");
     assertThat(ends(cured("split-s001.vmdk", "one part of a VMDK"))).isEqualTo("BE");
-    assertThat(ends(cured("flat-f001.vmdk", "no mark"))).isEqualTo("BE");
+    assertThat(ends(cured("flat-f001.vmdk", "no image format signature"))).isEqualTo("BE");
   }
 
   /// The new image has what was there; the old one is left as it was.
@@ -174,7 +174,7 @@ class ForeignCureIT {
       byte[] whole = Files.readAllBytes(file);
       byte[] cut = Arrays.copyOf(whole, whole.length - (1 << 16));
       Files.write(file, cut);
-      assertThat(ends(cured("cut." + format, "cut short"))).isEqualTo("B\0");
+      assertThat(ends(cured("cut." + format, "truncated"))).isEqualTo("B\0");
       assertThat(Files.readAllBytes(file)).isEqualTo(cut);
     }
   }
@@ -216,6 +216,6 @@ class ForeignCureIT {
     Path part = whole.resolveSibling("web-s001.vmdk");
     Files.delete(whole);
     assertThat(varve.refused(1, "disk", "import", "main/d", part.toString()).err())
-        .contains("a part of a VMDK", "varve disk import POOL/NAME '" + whole + "'");
+        .contains("one part of a VMDK", "varve disk import POOL/NAME '" + whole + "'");
   }
 }

@@ -64,7 +64,7 @@ class ForeignSnapshotsIT {
     assertThat(read("web@web-000001", "64k") + read("web@web-000001", "2M")).isEqualTo("B\0");
     assertThat(read("web@web", "64k")).isEqualTo("A");
     assertThat(varve.ok("disk", "import", "main/old", base.toString()).out())
-        .contains("web-000001.vmdk beside it stands on it");
+        .contains("web-000001.vmdk in the same directory is an overlay of it");
   }
 
   @Test
@@ -73,7 +73,7 @@ class ForeignSnapshotsIT {
     Path first = image("web.s1", "qcow2", "-b", base.toString(), "-F", "qcow2");
     Path second = image("web.s2", "qcow2", "-b", first.toString(), "-F", "qcow2");
     assertThat(varve.ok("disk", "import", "main/old", base.toString()).out())
-        .contains("web.s1 beside it stands on it");
+        .contains("web.s1 in the same directory is an overlay of it");
     assertThat(varve.refused(1, "disk", "adopt", "main/web", base.toString()).err())
         .contains("name the top file, which the VM opens: " + second);
     assertThat(varve.ok("disk", "adopt", "main/web", second.toString()).out())
@@ -94,11 +94,11 @@ class ForeignSnapshotsIT {
     assertThat(read("web", "0") + read("web", "2M") + read("web", "4M")).isEqualTo("ABA");
     assertThat(read("web@web-1", "2M")).isEqualTo("A");
     assertThat(varve.ok("disk", "import", "main/old", base.toString()).out())
-        .contains("web 1_3F25.avhd beside it stands on it");
+        .contains("web 1_3F25.avhd in the same directory is an overlay of it");
 
     Files.move(base, root.resolve("other.vhd"));
     assertThat(varve.refused(1, "disk", "import", "main/d", newer.toString()).err())
-        .contains("web 1.vhd' is missing", "copy all of its files into one folder");
+        .contains("web 1.vhd' is missing", "copy all of its files into one directory");
   }
 
   /// Makes a VHD a differencing one, whose blocks hold all of their sectors.

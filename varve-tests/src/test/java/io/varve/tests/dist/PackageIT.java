@@ -95,7 +95,7 @@ class PackageIT {
               run(
                   "PATH=$PWD/root/usr/bin:$PATH bash '" + script + "' '" + hours + "' " + HOURS,
                   false))
-          .contains("20 disks, main/web-001 to main/web-020", "pool main:", "nothing is wrong");
+          .contains("20 disks, main/web-001 to main/web-020", "pool main:", "no problems found");
     }
   }
 
