@@ -156,6 +156,10 @@ class QmpMatrixIT {
         .toList();
   }
 
+  private static String root(BareQemu qemu) throws IOException {
+    return qemu.ask("query-blockstats").get(0).get("node-name").asString();
+  }
+
   private Path snapshot(String name) {
     return Path.of(varve.ok("snapshot", "show", name, "--json").json().get("file").asString());
   }
@@ -234,7 +238,7 @@ class QmpMatrixIT {
         ServerSocketChannel deaf = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       addVm();
       varve.ok("vm", "snapshot", "web@one");
-      String node = qemu.ask("query-blockstats").get(0).get("node-name").asString();
+      String node = root(qemu);
       String socket = "{'type': 'unix', 'data': {'path': '%s'}}".formatted(folder.resolve("nbd"));
       qemu.ask("nbd-server-start", "{'addr': %s}".formatted(socket));
       qemu.ask("block-export-add", "{'type': 'nbd', 'id': 'e', 'node-name': '%s'}".formatted(node));
@@ -292,6 +296,9 @@ class QmpMatrixIT {
       varve.ok("vm", "snapshot", "web@two", "--memory");
       qemu.io("write -P 3 0 128k");
       varve.ok("vm", "revert", "web@two", "--yes");
+      qemu.ask("block_resize", "{'node-name': '%s', 'size': 8388608}".formatted(root(qemu)));
+      assertRefused(qemu, "8388608 bytes now", "vm", "revert", "web@one", "--restart", "--yes");
+      qemu.ask("block_resize", "{'node-name': '%s', 'size': 4194304}".formatted(root(qemu)));
       varve.ok("snapshot", "delete", "b@one", "--yes");
       assertThat(qemu.status()).isEqualTo("running");
       qemu.quit();

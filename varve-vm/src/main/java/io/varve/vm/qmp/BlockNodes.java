@@ -78,9 +78,9 @@ record BlockNodes(
   /// A disk from an NBD server.
   ///
   /// @param path the device's QOM path, or its id
-  /// @param node the node that the device is attached to
+  /// @param nodes from the device down to the connection
   /// @param first true if no writable disk precedes it
-  record Served(ServedDisk disk, String path, String node, boolean first) {
+  record Served(ServedDisk disk, String path, List<String> nodes, boolean first) {
     boolean comesFrom(GivenDisk given) {
       return disk.name().equals(given.name()) && isSame(disk.socket(), given.socket());
     }
@@ -138,7 +138,7 @@ record BlockNodes(
       devices.add(new Device(disk, pathOf(device), stack));
     } else if (source.driver().equals("nbd") && address.matches()) {
       ServedDisk disk = new ServedDisk(name, address.group(1), monitor.socketAt(address.group(2)));
-      served.add(new Served(disk, device.text("qdev"), stack.getFirst().name(), first));
+      served.add(new Served(disk, device.text("qdev"), stackOf(device), first));
     } else {
       others.add(new NonFileDisk(name, describe(source), writable));
     }

@@ -96,6 +96,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
 
   private SwitchOutcome loadAll(List<VmDisk> disks, String name) throws VmException {
     ImageOrder order = new ImageOrder(monitor, disks, name);
+    Preconditions.requireNoBlockJob(monitor);
     // QEMU cannot revert an image that has dirty bitmaps, and finds out after the first disk.
     new NodeBitmaps(monitor).remove(order.nodes());
     ImageJob.LOAD.dismiss(monitor);

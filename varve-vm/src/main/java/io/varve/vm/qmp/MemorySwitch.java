@@ -140,6 +140,7 @@ final class MemorySwitch {
   /// The disks have not switched, or nobody can tell.
   private void giveUp(VmException why) {
     discard();
+    troubles.forEach(trouble -> why.addSuppressed(new IOException(trouble)));
     if (!(why instanceof NoAnswerException)) {
       disks.undo(why);
     }
@@ -179,11 +180,7 @@ final class MemorySwitch {
   }
 
   private void discard() {
-    try {
-      migration.cancel();
-    } catch (VmException _) {
-      // Then it has ended, or the VM has.
-    }
+    attempt("QEMU may still be saving the memory", migration::cancel);
     try {
       Files.deleteIfExists(file);
       Files.deleteIfExists(Migration.unfinished(file));

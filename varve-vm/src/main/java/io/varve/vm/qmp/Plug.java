@@ -126,7 +126,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
       // That of the device's end comes at once.
       monitor.event(BETWEEN_LOOKS);
     }
-    close(there.get().node());
+    ChainLook.letGo(monitor, there.get().nodes());
     return device;
   }
 

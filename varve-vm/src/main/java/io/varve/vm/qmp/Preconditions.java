@@ -74,14 +74,7 @@ final class Preconditions {
     if (!devices.isEmpty()) {
       GuestReset.requirePossible(monitor);
     }
-    for (Answer job : monitor.ask("query-block-jobs").parts("return")) {
-      if (!job.text("status").equals("concluded")) {
-        throw new VmException(
-            "the VM has an active block job, '%s' (%s)"
-                .formatted(job.text("device"), job.text("type")),
-            "Wait until it has finished, or cancel it.");
-      }
-    }
+    requireNoBlockJob(monitor);
     ChainNames names = ChainNames.of(monitor);
     for (Device device : devices) {
       String name = device.disk().device();
@@ -98,6 +91,17 @@ final class Preconditions {
         throw new VmException(
             "disk %s is also used by '%s' in QEMU".formatted(name, users.getFirst()),
             REVERT_OFFLINE);
+      }
+    }
+  }
+
+  static void requireNoBlockJob(Monitor monitor) throws VmException {
+    for (Answer job : monitor.ask("query-block-jobs").parts("return")) {
+      if (!job.text("status").equals("concluded")) {
+        throw new VmException(
+            "the VM has an active block job, '%s' (%s)"
+                .formatted(job.text("device"), job.text("type")),
+            "Wait until it has finished, or cancel it.");
       }
     }
   }

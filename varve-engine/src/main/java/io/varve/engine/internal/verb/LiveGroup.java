@@ -159,16 +159,26 @@ final class LiveGroup {
         || left().stream().anyMatch(each -> Call.means(each.args().id("disk")));
   }
 
-  /// What the VM, or its stored definition, has as a disk; null where nobody tells.
-  private @Nullable Path diskNow(Runners runners, String device) {
+  /// The file that the VM, or its stored definition, has as a disk; null if there is none.
+  ///
+  /// @throws BusyException if the VM does not answer, and the image locks do not show it either
+  private @Nullable Path diskNow(Runners runners, String device) throws IOException {
     try (Runner runner = runners.connect(program(runners))) {
       return runner.vm().disks().stream()
           .filter(disk -> disk.device().equals(device))
           .map(VmDisk::file)
           .findFirst()
           .orElse(null);
-    } catch (IOException | RuntimeException _) {
+    } catch (VmGoneException | NotFoundException _) {
       return null;
+    } catch (VmException e) {
+      // A running VM holds locks. A stored definition may name a new layer without any.
+      for (Member member : members()) {
+        if (LiveSwitch.isOpen(member.file(context, member.old()))) {
+          return null;
+        }
+      }
+      throw busy(e);
     }
   }
 
@@ -236,12 +246,18 @@ final class LiveGroup {
   }
 
   /// Has the stored definition of the VM name the new layer of this disk, and none below it.
-  void follow(Runners runners) {
+  void follow(Runners runners) throws IOException {
     List<NewLayer> layers = left().stream().filter(this::isThis).map(LiveGroup::layer).toList();
     try (Runner runner = runners.connect(program(runners))) {
       runner.vm().moved(layers);
-    } catch (IOException | RuntimeException _) {
-      // The snapshot stands all the same.
+    } catch (VmGoneException | NotFoundException _) {
+      // There is no definition to update.
+    } catch (VmException e) {
+      // A VM that is off would start on the frozen layer. One that runs was switched by its own
+      // program, which updated the definition.
+      if (!layers.isEmpty() && !LiveSwitch.isOpen(layers.getFirst().file())) {
+        throw busy(e);
+      }
     }
   }
 
@@ -299,11 +315,13 @@ final class LiveGroup {
   }
 
   /// True if the VM is off and has a definition to start it from.
-  boolean isOff(Runners runners) {
+  boolean isOff(Runners runners) throws IOException {
     try (Runner runner = runners.connect(program(runners))) {
       return runner.vm().state() == VmState.OFF;
-    } catch (IOException | RuntimeException _) {
+    } catch (VmGoneException | NotFoundException _) {
       return false;
+    } catch (VmException e) {
+      throw busy(e);
     }
   }
 

@@ -8,6 +8,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -17,7 +18,10 @@ import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.image.qcow2.InternalSnapshot;
+import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -54,6 +58,7 @@ public final class RestartInside extends ListedVerb<RestartInside.Restarted> {
     for (LiveDisk disk : disks) {
       Resolver.Found found = disk.found();
       LayerRow active = Layers.active(context, found.disk());
+      requireSameSize(found, found.site().file(active), name);
       Restarted it =
           new Restarted(
               found.disk().id(), runner.name(), disk.open().device(), active.file(), active.id());
@@ -70,6 +75,18 @@ public final class RestartInside extends ListedVerb<RestartInside.Restarted> {
                 .step("let-go", () -> inside.letGo(LiveDisk.open(disks)))
                 .step(null, () -> atRest.revert(found, name, ReturnFiles.NONE))
                 .step("give-back", () -> inside.giveBack(images)));
+  }
+
+  /// Devices such as IDE disks keep their size across a reset.
+  private static void requireSameSize(Resolver.Found found, Path image, String name)
+      throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openToLook(image)) {
+      for (InternalSnapshot snapshot : layer.snapshots().list()) {
+        if (snapshot.name().equals(name)) {
+          RevertLive.requireSameSize(found, layer.size(), snapshot.diskSize());
+        }
+      }
+    }
   }
 
   @Override

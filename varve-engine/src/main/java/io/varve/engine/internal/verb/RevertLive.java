@@ -122,13 +122,17 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
     try (Qcow2Layer now = LayerFiles.openToLook(old);
         Qcow2Layer then = LayerFiles.openToLook(target)) {
       TakeSnapshot.requireNoComputeSnapshots(now.info(), disk.found().address());
-      if (now.size() != then.size()) {
-        throw new RefusedException(
-            ProblemCode.VM_RUNS,
-            "disk '%s' has %d bytes now and had %d then, and its VM runs"
-                .formatted(disk.found().address(), now.size(), then.size()),
-            "Shut the VM down, then revert it.");
-      }
+      requireSameSize(disk.found(), now.size(), then.size());
+    }
+  }
+
+  static void requireSameSize(Resolver.Found disk, long now, long then) {
+    if (now != then) {
+      throw new RefusedException(
+          ProblemCode.VM_RUNS,
+          "disk '%s' has %d bytes now and had %d at the snapshot, and its VM is running"
+              .formatted(disk.address(), now, then),
+          "Shut the VM down, then revert it.");
     }
   }
 
