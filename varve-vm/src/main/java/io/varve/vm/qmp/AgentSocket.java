@@ -33,7 +33,8 @@ final class AgentSocket {
       }
       if (!chardev.flag("frontend-open")) {
         throw new VmException(
-            "no agent runs in the guest", "Install and start qemu-guest-agent there, " + INSTEAD);
+            "no agent is running in the guest",
+            "Install and start qemu-guest-agent there, " + INSTEAD);
       }
       Optional<String> name = QemuProcess.socketOf(chardev);
       if (name.isPresent()) {

@@ -53,7 +53,7 @@ final class Answer {
       }
       Answer answer = new Answer(object(json, 1));
       if (json.nextToken() != null) {
-        throw unreadable("something follows the object", null);
+        throw unreadable("data after the object", null);
       }
       return answer;
     } catch (JacksonException e) {
@@ -62,7 +62,7 @@ final class Answer {
   }
 
   private static VmException unreadable(String why, @Nullable Throwable cause) {
-    return new VmException("what came is not JSON as expected: " + why, "", cause);
+    return new VmException("received invalid JSON: " + why, "", cause);
   }
 
   private static Map<String, @Nullable Object> object(JsonParser json, int depth)
@@ -102,7 +102,7 @@ final class Answer {
 
   private static @Nullable Object value(JsonParser json, int depth) throws VmException {
     if (depth == DEEPEST_KEPT) {
-      throw unreadable("more than " + DEEPEST_KEPT + " objects within each other", null);
+      throw unreadable("more than " + DEEPEST_KEPT + " nested objects", null);
     }
     return switch (json.currentToken()) {
       case START_OBJECT -> new Answer(object(json, depth + 1));
@@ -200,7 +200,6 @@ final class Answer {
 
   private VmException lacks(String name) {
     return new VmException(
-        "an answer lacks '" + name + "', or has something else there; it has " + fields.keySet(),
-        "");
+        "a reply has no valid '" + name + "'; its fields are " + fields.keySet(), "");
   }
 }

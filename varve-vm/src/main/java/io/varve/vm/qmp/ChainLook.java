@@ -14,8 +14,9 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Puts a fresh node of the base under the layer that a VM writes. QEMU opens what lies beneath by
-/// itself, as the files' headers name it now, and lets go of the files that it had open before.
+/// Reloads the backing chain of a disk after a merge. The active layer gets a new backing node,
+/// below which QEMU opens the files that the headers name now. The old nodes are deleted, which
+/// releases the merged files.
 final class ChainLook {
   private static final String BASE = "-b";
 
@@ -25,7 +26,7 @@ final class ChainLook {
     this.monitor = monitor;
   }
 
-  /// False where the newest layer was opened by others: QEMU would forget their options.
+  /// Returns false, with nothing changed, during a migration or if Varve did not open the layer.
   boolean at(VmDisk disk, @Nullable String base) throws VmException {
     if (Preconditions.isMigrating(monitor)) {
       return false;
@@ -61,7 +62,7 @@ final class ChainLook {
     return true;
   }
 
-  /// There are two at most: the former one goes when the new one is in its place.
+  /// At most two exist, because the old one is deleted once the new one is attached.
   private static String freeName(ChainNames names, String first) {
     return names.contain(first) ? first + "2" : first;
   }
@@ -78,7 +79,7 @@ final class ChainLook {
     List<String> left = new ArrayList<>(old);
     left.removeIf(name -> name.startsWith("#"));
     boolean found = true;
-    // One that was refused may have been used by one that went after it.
+    // A node that QEMU refused may have been in use by one that was deleted later.
     while (found) {
       found = false;
       for (String name : List.copyOf(left)) {
@@ -100,7 +101,8 @@ final class ChainLook {
     Set<String> beneath = new HashSet<>();
     // The newest come first, and so does a layer before its base.
     for (BlockNode node : nodes.nodes()) {
-      boolean ours = node.isOurs() && (!node.base().isEmpty() || node.name().matches(".*" + BASE + "2?"));
+      boolean ours =
+          node.isOurs() && (!node.base().isEmpty() || node.name().matches(".*" + BASE + "2?"));
       if (ours || (beneath.contains(node.file()) && !node.isNameless())) {
         names.add(node.name());
         beneath.add(node.base());

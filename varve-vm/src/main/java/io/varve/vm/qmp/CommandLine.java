@@ -158,7 +158,7 @@ record CommandLine(String program, String machine, List<Option> options) {
     }
     more.forEach(option -> differences.add(option + " in addition"));
     if (differences.isEmpty() && !devices().equals(other.devices())) {
-      differences.add("its devices in another order");
+      differences.add("its devices in a different order");
     }
     return differences;
   }

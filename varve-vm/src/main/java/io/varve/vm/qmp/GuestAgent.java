@@ -49,14 +49,14 @@ final class GuestAgent implements Closeable, LineSocket.Listener {
       agent.send("guest-sync-delimited", Json.object("id", number));
       return agent;
     } catch (IOException | TimeoutException e) {
-      throw new VmException("cannot reach the guest's agent on " + path, "", e);
+      throw new VmException("cannot connect to the guest agent at " + path, "", e);
     }
   }
 
   @Override
   public void heard(byte[] line, int length) throws IOException {
     if (!lines.offer(Arrays.copyOf(line, length))) {
-      throw new IOException("the guest's agent talks without being asked");
+      throw new IOException("the guest agent sends unsolicited data");
     }
   }
 
@@ -77,9 +77,9 @@ final class GuestAgent implements Closeable, LineSocket.Listener {
       line = Waits.poll(lines, Duration.ofNanos(Math.max(0, end - System.nanoTime())));
       if (line == null || line.length == 0) {
         throw new VmException(
-            "the guest's agent does not answer",
-            "See whether it runs in the guest, and whether another program is connected with it;"
-                + " or leave the file systems as they are.");
+            "the guest agent does not answer",
+            "Check that it runs in the guest and that no other program is connected to"
+                + " it, or omit --quiesce.");
       }
     } while (!isNumber(line, number));
   }
@@ -116,7 +116,7 @@ final class GuestAgent implements Closeable, LineSocket.Listener {
     }
     Answer answer = Answer.parse(line, 0, line.length);
     if (answer.has("error")) {
-      throw new RefusalException("the guest's agent", command, answer.part("error").text("desc"));
+      throw new RefusalException("the guest agent", command, answer.part("error").text("desc"));
     }
     return answer;
   }
@@ -128,7 +128,7 @@ final class GuestAgent implements Closeable, LineSocket.Listener {
   }
 
   private static NoAnswerException noAnswer(String command, @Nullable Throwable cause) {
-    return new NoAnswerException("the guest's agent did not answer to " + command, cause);
+    return new NoAnswerException("the guest agent did not answer " + command, cause);
   }
 
   @Override

@@ -41,7 +41,7 @@ final class GuestFreeze implements Freeze, AutoCloseable {
       if (!agent.ask("guest-fsfreeze-status", patience.agent()).text("return").equals("thawed")) {
         throw new VmException(
             "the guest's file systems are frozen already",
-            "Another program does that. Wait for it, or thaw them: guest-fsfreeze-thaw.");
+            "Another program froze them. Wait for it, or send guest-fsfreeze-thaw to the agent.");
       }
     } catch (VmException e) {
       agent.close();

@@ -128,7 +128,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
   }
 
   private static String noMemory(VmException e) {
-    return "The memory of the snapshot does not fit this VM, and its guest started anew: "
+    return "The snapshot's memory does not fit this VM, so the guest was rebooted: "
         + e.getMessage()
         + ".";
   }

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// Disks of a VM on their way to new layers, which QEMU opens beside what the guest does.
+/// Switches disks to new overlays. QEMU opens them beforehand, while the guest runs.
 final class LayerSwitch extends DiskOrder {
   private final List<NewLayer> layers;
   private final NewNodes opened;

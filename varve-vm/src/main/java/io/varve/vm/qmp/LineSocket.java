@@ -76,7 +76,7 @@ final class LineSocket implements Closeable {
     } catch (IOException e) {
       end(e);
     } catch (RuntimeException | OutOfMemoryError e) {
-      end(new IOException("cannot read what came: " + e, e));
+      end(new IOException("cannot read from the socket: " + e, e));
     }
   }
 
@@ -104,7 +104,7 @@ final class LineSocket implements Closeable {
         }
         if (length == line.length) {
           if (length >= longestLine) {
-            throw new IOException("a line of more than " + longestLine + " bytes came");
+            throw new IOException("received a line of more than " + longestLine + " bytes");
           }
           line = Arrays.copyOf(line, 2 * length);
         }
@@ -137,7 +137,7 @@ final class LineSocket implements Closeable {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
     } catch (TimeoutException e) {
       close();
-      throw new IOException("the other side takes nothing", e);
+      throw new IOException("timed out writing to the socket", e);
     }
   }
 

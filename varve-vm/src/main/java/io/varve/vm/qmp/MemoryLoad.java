@@ -18,8 +18,8 @@ import java.util.Map;
 final class MemoryLoad {
   private static final Duration MOMENT = Duration.ofMillis(10);
   private static final String WAY =
-      "Shut it down, go back with 'varve vm revert', and start QEMU as it was started then, with"
-          + " the new paths of its disks and -incoming defer.";
+      "Shut it down, run 'varve vm revert', and start QEMU with its original"
+          + " command line, the new disk paths and -incoming defer.";
 
   private final Monitor monitor;
 
@@ -46,7 +46,7 @@ final class MemoryLoad {
       }
       awaitEnd();
     } else if (!read.equals("completed") || monitor.isRunning()) {
-      throw new VmException("the VM does not wait for its memory", WAY);
+      throw new VmException("the VM is not waiting for its memory", WAY);
     }
     if (!monitor.isRunning()) {
       monitor.ask("cont");
@@ -64,8 +64,8 @@ final class MemoryLoad {
     if (!differences.isEmpty()) {
       throw new VmException(
           "the memory does not fit a VM with " + String.join("; ", differences),
-          "End this QEMU and start it as it was started then; only the paths of its disks, its"
-              + " monitors and -incoming may differ.");
+          "Quit this QEMU and start it with its original command line. Only the disk"
+              + " paths, the monitors and -incoming may differ.");
     }
   }
 
@@ -92,7 +92,8 @@ final class MemoryLoad {
     try {
       while (isReading()) {
         if (Thread.currentThread().isInterrupted()) {
-          throw new VmException("interrupted while QEMU reads the memory", "Do the same again.");
+          throw new VmException(
+              "interrupted while QEMU loads the memory", "Run the command again.");
         }
         monitor.event(MOMENT);
       }
@@ -118,8 +119,8 @@ final class MemoryLoad {
 
   private static VmException unreadable(String why) {
     return new VmException(
-        "QEMU ended, since it could not read the memory: " + why,
-        "See what it printed, and start it anew with -incoming defer; without that the guest boots"
-            + " from its disks.");
+        "QEMU exited because it could not read the memory: " + why,
+        "Check its output and start it again with -incoming defer. Without that"
+            + " option, the guest boots from its disks.");
   }
 }

@@ -58,7 +58,7 @@ final class MemorySwitch {
       if (!runs && !beside) {
         throw new VmException(
             "this QEMU cannot save the memory of a paused VM and leave it paused",
-            "Let the VM run, or take the snapshot without memory.");
+            "Resume the VM, or omit --memory.");
       }
       disks.prepare();
       disks.flush();
@@ -68,7 +68,7 @@ final class MemorySwitch {
         switchAfter();
       }
     } finally {
-      attempt("Migrations of the VM are not as they were", migration::end);
+      attempt("The VM's migration settings could not be restored", migration::end);
     }
     troubles.addAll(monitor.lostWrites());
     return new SwitchOutcome(0, saved, pause, troubles);
@@ -86,7 +86,7 @@ final class MemorySwitch {
     }
     if (room < LEAST_ROOM) {
       throw new VmException(
-          "no space left for the VM's memory in " + file, "Free some space, or name another file.");
+          "no space left for the VM's memory in " + file, "Free some space in the pool.");
     }
   }
 
@@ -108,7 +108,7 @@ final class MemorySwitch {
       throw e;
     } finally {
       if (runs) {
-        attempt("The VM may stand still", this::go);
+        attempt("The VM may still be paused", this::go);
       }
     }
     attemptToSave(() -> {
@@ -128,7 +128,7 @@ final class MemorySwitch {
       giveUp(e);
       throw e;
     } finally {
-      attempt("The VM may stand still", this::go);
+      attempt("The VM may still be paused", this::go);
     }
     attemptToSave(this::keep);
   }
@@ -148,7 +148,7 @@ final class MemorySwitch {
 
   /// The disks have switched: what fails is told, and there is no memory.
   private void attemptToSave(Step step) {
-    if (saved && !attempt("There is no memory of this instant", step)) {
+    if (saved && !attempt("The memory was not saved", step)) {
       saved = false;
       discard();
     }
@@ -175,7 +175,7 @@ final class MemorySwitch {
       written.force(true);
       Directories.flush(file.toAbsolutePath().resolveSibling(""));
     } catch (IOException e) {
-      throw new VmException("the VM's memory cannot be made durable: " + e.getMessage(), "", e);
+      throw new VmException("cannot flush the VM's memory file: " + e.getMessage(), "", e);
     }
   }
 
@@ -185,7 +185,7 @@ final class MemorySwitch {
       Files.deleteIfExists(file);
       Files.deleteIfExists(Migration.unfinished(file));
     } catch (IOException e) {
-      troubles.add("A part of the VM's memory is left behind: " + e.getMessage() + ".");
+      troubles.add("An incomplete memory file could not be deleted: " + e.getMessage() + ".");
     }
   }
 }

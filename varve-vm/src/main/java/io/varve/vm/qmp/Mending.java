@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/// Lets a VM go on after a verb that was cut short.
+/// Recovers a VM after an interrupted operation.
 final class Mending {
   private final Monitor monitor;
   private final RandomGenerator chance;
@@ -49,8 +49,8 @@ final class Mending {
     for (BlockNodes.Device device : nodes.devices()) {
       if (device.disk().writable() && Files.notExists(device.disk().file())) {
         throw new VmException(
-            "the VM stands, and the file of its disk " + device.disk().device() + " is gone",
-            "End the VM and start it on the disk's present file.");
+            "the VM is paused, and the file of its disk " + device.disk().device() + " is gone",
+            "Quit QEMU and start it with the file that 'varve disk path' prints.");
       }
     }
   }

@@ -70,7 +70,7 @@ final class Migration {
     if (former.has("blocked-reasons")) {
       throw new VmException(
           "QEMU cannot save the memory of this VM: " + former.words("blocked-reasons"),
-          "Take the snapshot without memory.");
+          "Omit --memory.");
     }
     Answer parameters = monitor.ask("query-migrate-parameters").part("return");
     requirePlainStream(parameters);
@@ -210,7 +210,7 @@ final class Migration {
   private static VmException failure(String why) {
     return new VmException(
         "the VM's memory could not be saved" + (why.isEmpty() ? "" : ": " + why),
-        "See whether QEMU may write there, and whether there is room.");
+        "Check that QEMU may write to the pool, and that there is free space.");
   }
 
   private void pause(Look now, Duration longest) throws VmException {
@@ -236,7 +236,7 @@ final class Migration {
     Answer now = query();
     while (isUnderWay(now) && !hasPages(now)) {
       if (System.nanoTime() > end) {
-        throw failure("QEMU does not begin with it");
+        throw failure("QEMU did not start the migration");
       }
       monitor.event(MOMENT);
       now = query();

@@ -32,7 +32,7 @@ final class Monitor implements Closeable {
   private static final int LONGEST_PATH = 107;
 
   private static final String OWN_MONITOR =
-      "Give Varve a monitor of its own: -qmp unix:PATH,server=on,wait=off, as often as needed.";
+      "Give Varve its own monitor: add another -qmp unix:PATH,server=on,wait=off.";
 
   private final Path socket;
   private final Patience patience;
@@ -52,8 +52,8 @@ final class Monitor implements Closeable {
   static Monitor connect(Path socket, Patience patience) throws VmException {
     if (socket.toString().getBytes(StandardCharsets.UTF_8).length > LONGEST_PATH) {
       throw new VmException(
-          socket + " is longer than the " + LONGEST_PATH + " bytes that a socket's name can have",
-          "Reach it by a shorter path, such as a symbolic link to its folder.");
+          socket + " is longer than the " + LONGEST_PATH + " bytes that a socket path can have",
+          "Use a shorter path, such as a symbolic link to its directory.");
     }
     return new Monitor(socket, patience);
   }
@@ -68,15 +68,15 @@ final class Monitor implements Closeable {
       throw new VmException(
           "the monitor "
               + socket
-              + " does not greet: another program is connected with it, or QEMU hangs",
-          "End the other connection. " + OWN_MONITOR,
+              + " sends no greeting: another program is connected to it, or QEMU hangs",
+          "Close the other connection. " + OWN_MONITOR,
           e);
     } catch (IOException e) {
       if (Files.notExists(socket) || e instanceof ConnectException) {
         throw new VmGoneException("no VM listens on " + socket, e);
       }
       throw new VmException(
-          "cannot talk with a QMP monitor on " + socket + ": " + e.getMessage(), OWN_MONITOR, e);
+          "cannot connect to a QMP monitor at " + socket + ": " + e.getMessage(), OWN_MONITOR, e);
     }
   }
 
@@ -161,7 +161,7 @@ final class Monitor implements Closeable {
   }
 
   private static NoAnswerException noAnswer(String command, Throwable cause) {
-    return new NoAnswerException("QEMU did not answer to " + command, cause);
+    return new NoAnswerException("QEMU did not answer " + command, cause);
   }
 
   /// A command on its way.
@@ -209,7 +209,7 @@ final class Monitor implements Closeable {
               device.isEmpty() ? data.textOrNone("node-name") : device,
               data.textOrNone("reason"));
     } catch (VmException _) {
-      return "The VM met an error on one of its disks.";
+      return "The VM had an I/O error on one of its disks.";
     }
   }
 

@@ -28,9 +28,10 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     String file = deviceOfFile();
     if (file != null) {
       throw new VmException(
-          "its guest has the disk's file open as %s, and no disk can be exchanged beneath a guest"
+          "its guest has the disk's file open as %s, and a disk in use cannot be replaced"
               .formatted(file),
-          "Shut the VM down, and start it with what is printed without --vm.");
+          "Shut the VM down, and start it with the options that 'varve attach' prints"
+              + " without --vm.");
     }
     String node = GivenDisk.nodeOf(given.name());
     closeUnused();
@@ -80,7 +81,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     } catch (RefusalException e) {
       String why = String.valueOf(e.getMessage());
       throw why.contains("Permission denied")
-          ? new VmException(why, "Let the user of QEMU in: start the server with --group GROUP.", e)
+          ? new VmException(why, "Give QEMU's user access: start the server with --group GROUP.", e)
           : e;
     }
   }
@@ -119,8 +120,8 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     while (has(there.get().path())) {
       if (System.nanoTime() > end) {
         throw new VmException(
-            "the guest does not let go of " + device,
-            "A guest that still boots, or hangs, gives no answer. See to it, then try again; or"
+            "the guest did not release " + device,
+            "A guest that is booting or hung does not respond. Check it and try again, or"
                 + " shut it down.");
       }
       // That of the device's end comes at once.
@@ -134,8 +135,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     String device = disk.disk().device();
     if (!monitor.isRunning()) {
       throw new VmException(
-          "the VM is paused, and its guest cannot let go of " + device,
-          "Let it go on, then try again.");
+          "the VM is paused, so its guest cannot release " + device, "Resume it, then try again.");
     }
     // A guest that had to be given a disk runs without it.
     if (disk.first() && !given.nodes().contains(device)) {
@@ -153,7 +153,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
       String why = String.valueOf(e.getMessage());
       if (!why.contains("in the process of unplug") && !why.contains("not found")) {
         throw new VmException(
-            "the guest cannot let go of %s: %s".formatted(device, e.getMessage()),
+            "the guest cannot release %s: %s".formatted(device, e.getMessage()),
             "Shut the VM down, then try again.",
             e);
       }

@@ -24,10 +24,10 @@ import org.jspecify.annotations.Nullable;
 
 /// A VM of plain QEMU behind its monitor.
 final class QmpVm implements RunningVm {
-  /// Longer than a guest is frozen.
+  /// Longer than a guest stays frozen.
   static final Duration LONGEST_EXIT = Duration.ofSeconds(15);
 
-  /// A guest under load takes its time until it lets go of a disk.
+  /// A busy guest is slow to release a disk.
   private static final Duration LONGEST_PARTING = Duration.ofSeconds(20);
 
   /// Shorter than other programs wait for the monitor.
@@ -55,8 +55,8 @@ final class QmpVm implements RunningVm {
     return monitor.isRunning() ? VmState.RUNNING : VmState.PAUSED;
   }
 
-  /// What the VM has open, asked once between two orders: QEMU does nothing for its guest while it
-  /// answers. Of nodes that are no disk's newest layer it may not tell.
+  /// The VM's disks, cached until the next command that may change them, because the query delays
+  /// the guest's I/O. Nodes of backing chains may be missing.
   private BlockNodes nodes() throws VmException {
     BlockNodes known = nodes;
     if (known == null || ordersBefore != monitor.orders()) {
@@ -148,9 +148,9 @@ final class QmpVm implements RunningVm {
     Path memory = order.memory();
     if (memory != null && order.quiesce()) {
       throw new VmException(
-          "a state with memory holds what the guest has not written yet, and needs no frozen file"
-              + " systems",
-          "Ask for one of the two.");
+          "a snapshot with memory includes the guest's unwritten data, and needs no"
+              + " frozen file systems",
+          "Use either --memory or --quiesce.");
     }
     LayerSwitch disks = new LayerSwitch(monitor, layers, nodes());
     List<String> warnings = new ArrayList<>(disks.warnings());
@@ -188,16 +188,16 @@ final class QmpVm implements RunningVm {
   private void requireGuest() throws VmException {
     if (MemoryLoad.isAwaited(monitor)) {
       throw new VmException(
-          "the VM waits for its memory, and has no guest yet",
-          "Let it go on first: varve vm resume NAME.");
+          "the VM is waiting for its memory and has no guest yet",
+          "Resume it first: varve vm resume NAME.");
     }
   }
 
   private GuestFreeze guest() throws VmException {
     if (!monitor.isRunning()) {
       throw new VmException(
-          "the VM is paused, and its guest cannot freeze file systems",
-          "Let the VM run, or leave the file systems as they are.");
+          "the VM is paused, so its guest cannot freeze file systems",
+          "Resume the VM, or omit --quiesce.");
     }
     Path agent =
         AgentSocket.find(monitor)
@@ -205,7 +205,7 @@ final class QmpVm implements RunningVm {
                 new VmException(
                     "the VM has no port for a guest agent",
                     "Start it with -device virtserialport,name=org.qemu.guest_agent.0 and a"
-                        + " chardev, or leave the file systems as they are."));
+                        + " chardev, or omit --quiesce."));
     return new GuestFreeze(agent, monitor.patience(), chance);
   }
 

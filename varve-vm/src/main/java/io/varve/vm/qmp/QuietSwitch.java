@@ -10,9 +10,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 
-/// Carries out an order for disks while the guest's file systems are frozen. Between the two the
-/// host writes out what the guest has flushed: in the transaction QEMU would do it, and answer
-/// nobody meanwhile, the agent's socket included.
+/// Snapshots disks while the guest's file systems are frozen. Varve flushes the files first: QEMU
+/// would do that inside the transaction, and serve no socket meanwhile, not even the agent's.
 final class QuietSwitch {
   private final Monitor monitor;
   private final DiskOrder disks;
@@ -54,7 +53,7 @@ final class QuietSwitch {
       troubles.add("The guest reported that its file systems did not stay frozen.");
     }
     if (!thawed) {
-      troubles.add("The guest's agent did not answer when it had to thaw the file systems.");
+      troubles.add("The guest agent did not confirm that the file systems are thawed.");
     }
     troubles.addAll(monitor.lostWrites());
     return new SwitchOutcome(inTime ? frozen : 0, false, pause, troubles);
@@ -68,8 +67,8 @@ final class QuietSwitch {
       Waits.get(flushed, guest.left());
     } catch (ExecutionException | TimeoutException e) {
       throw new VmException(
-          "the host did not write out the disks while the guest's file systems were frozen",
-          "Try again when it has less to write, or leave the file systems as they are.",
+          "the host took too long to flush the disks while the guest's file systems were frozen",
+          "Try again when the host is less busy, or omit --quiesce.",
           e);
     }
   }

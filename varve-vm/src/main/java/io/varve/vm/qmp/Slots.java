@@ -26,7 +26,7 @@ record Slots(Monitor monitor) {
           && !isTaken(device, "scsi-hd", controllers())) {
         throw new VmException(
             "the VM has no free slot for a disk: " + e.getMessage(),
-            "Start it with a controller that takes disks at any time: -device virtio-scsi-pci.",
+            "Start it with a controller that supports hot-plugging: -device virtio-scsi-pci.",
             e);
       }
     }

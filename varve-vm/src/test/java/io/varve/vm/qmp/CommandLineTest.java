@@ -55,7 +55,7 @@ class CommandLineTest {
   void devicesHavePlacesByTheirOrder() {
     CommandLine one = CommandLine.parse("qemu -device a -device b -m 1 -smp 2", "10.0.2");
     CommandLine other = CommandLine.parse("qemu -smp 2 -m 1 -device b -device a", "10.0.2");
-    assertThat(one.differences(other)).containsExactly("its devices in another order");
+    assertThat(one.differences(other)).containsExactly("its devices in a different order");
   }
 
   /// A short name means another machine with each QEMU.

@@ -50,11 +50,11 @@ class MemoryLoadIT {
       assertThat(vm.state()).isEqualTo(VmState.WAITING);
       assertThatExceptionOfType(VmException.class)
           .isThrownBy(() -> vm.switchTo(List.of(), SwitchOrder.PLAIN))
-          .withMessageContaining("waits for its memory");
+          .withMessageContaining("waiting for its memory");
 
       assertThatExceptionOfType(VmException.class)
           .isThrownBy(() -> vm.goOn(new SavedMemory(memory, vm.program(), line)))
-          .withMessageContaining("QEMU ended, since it could not read the memory")
+          .withMessageContaining("QEMU exited because it could not read the memory")
           // Older ones end before they tell why.
           .withMessageMatching(".*: (load of migration failed|no VM listens).*");
     }
@@ -67,7 +67,7 @@ class MemoryLoadIT {
       SavedMemory memory = new SavedMemory(folder, vm.program(), vm.definition());
       assertThatExceptionOfType(VmException.class)
           .isThrownBy(() -> vm.goOn(memory))
-          .withMessageContaining("does not wait for its memory")
+          .withMessageContaining("is not waiting for its memory")
           .satisfies(refusal -> assertThat(refusal.cure()).contains("-incoming defer"));
       assertThat(vm.state()).isEqualTo(VmState.PAUSED);
     }

@@ -191,8 +191,7 @@ class MonitorTest {
           assertThat(monitor.ask("query-block").has("return")).isTrue();
           assertThatThrownBy(() -> monitor.ask("query-block"))
               .isInstanceOf(NoAnswerException.class)
-              .hasRootCauseMessage(
-                  "what came is not JSON as expected: more than 50 objects within each other");
+              .hasRootCauseMessage("received invalid JSON: more than 50 nested objects");
         });
   }
 
@@ -306,7 +305,7 @@ class MonitorTest {
     try (ScriptedServer server = new ScriptedServer(folder, script)) {
       assertThatThrownBy(() -> Monitor.connect(server.path(), CALM))
           .isInstanceOf(VmException.class)
-          .hasMessageContaining("cannot talk with a QMP monitor");
+          .hasMessageContaining("cannot connect to a QMP monitor");
     }
   }
 

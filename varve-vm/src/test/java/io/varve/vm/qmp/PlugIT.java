@@ -116,7 +116,7 @@ class PlugIT {
       for (int i = 0; i < 2; i++) {
         assertThatExceptionOfType(VmException.class)
             .isThrownBy(() -> new Plug(monitor, BlockNodes.of(monitor), disk, longest).out())
-            .withMessageContaining("does not let go of " + device);
+            .withMessageContaining("did not release " + device);
       }
       assertThat(BlockNodes.of(monitor).served()).hasSize(1);
     }

@@ -32,7 +32,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open) {
             new BusyException(
                 ProblemCode.CONFLICT,
                 "VM '" + runner.name() + "' does not have " + file + " open any more",
-                "Look at the VM, then try again: varve vm show " + runner.name() + "."));
+                "Check the VM's disks, then try again: varve vm show " + runner.name() + "."));
   }
 
   /// Refuses one more layer if the VM's hypervisor could not open it.

@@ -204,8 +204,8 @@ final class LiveGroup {
     if (!crashed) {
       throw new BusyException(
           ProblemCode.BUSY,
-          "varve serve has ended while it was told to write into new layers",
-          "Start it, then look for the snapshot: varve serve.");
+          "varve serve stopped while it was switching to new layers",
+          "Start it, then check whether the snapshot exists: varve serve.");
     }
     return true;
   }
@@ -328,9 +328,10 @@ final class LiveGroup {
   private BusyException busy(Exception e) {
     return new BusyException(
         ProblemCode.BUSY,
-        "VM '%s' was being changed by a Varve that died, and does not answer: %s"
+        "an operation on VM '%s' was interrupted, and the VM does not answer: %s"
             .formatted(args.text("vm"), e.getMessage()),
-        "Make its monitor free, or shut the VM down, then try again.",
+        "Make sure that its monitor or libvirt can be reached, or shut the VM down,"
+            + " then try again.",
         e);
   }
 }

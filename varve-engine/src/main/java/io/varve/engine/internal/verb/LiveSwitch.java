@@ -98,12 +98,11 @@ final class LiveSwitch {
     if (open || written) {
       throw new BusyException(
           ProblemCode.BUSY,
-          layer
-              + (open ? " is still open in a VM" : " holds data, and so does the layer beneath it"),
+          layer + (open ? " is still open in a VM" : " holds data, and so does its backing file"),
           open
               ? "Shut the VM down, then try again."
-              : "A VM was started by an old path, and has worked with the file beneath this one."
-                  + " The disk goes on with that once you move this one out of the pool's folder.");
+              : "A VM was started with an old path and wrote to the backing file. To continue"
+                  + " with that file, move this one out of the pool's directory.");
     }
   }
 }

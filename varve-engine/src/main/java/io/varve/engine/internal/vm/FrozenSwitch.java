@@ -27,14 +27,14 @@ record FrozenSwitch(
       if (note == null || (note.isSet() && !guest.thaw())) {
         throw new VmException(
             "the guest is still being thawed after an earlier snapshot",
-            "Try again in a moment, or leave --quiesce out.");
+            "Try again in a moment, or omit --quiesce.");
       }
       return run(layers, note);
     } catch (VmException e) {
       throw e;
     } catch (IOException e) {
       throw new NoAnswerException(
-          "cannot note that the guest is frozen: " + e.getMessage(),
+          "cannot record that the guest is frozen: " + e.getMessage(),
           "Run Varve as the user of the server, or as root.",
           e);
     }
@@ -58,7 +58,7 @@ record FrozenSwitch(
       if (freeze.end()) {
         note.clear();
       } else {
-        troubles.add("The guest has not thawed its file systems yet. The server keeps asking it.");
+        troubles.add("The guest has not thawed its file systems yet. The server will retry.");
       }
     }
     if (freeze.hasLapsed()) {
