@@ -293,12 +293,12 @@ class QmpMatrixIT {
         varve.ok("vm", "revert", "web@one", "--restart", "--yes");
         assertThat(settings(qemu)).isEqualTo(settings);
       }
-      varve.ok("vm", "snapshot", "web@two", "--memory");
-      qemu.io("write -P 3 0 128k");
-      varve.ok("vm", "revert", "web@two", "--yes");
       qemu.ask("block_resize", "{'node-name': '%s', 'size': 8388608}".formatted(root(qemu)));
       assertRefused(qemu, "8388608 bytes now", "vm", "revert", "web@one", "--restart", "--yes");
       qemu.ask("block_resize", "{'node-name': '%s', 'size': 4194304}".formatted(root(qemu)));
+      varve.ok("vm", "snapshot", "web@two", "--memory");
+      qemu.io("write -P 3 0 128k");
+      varve.ok("vm", "revert", "web@two", "--yes");
       varve.ok("snapshot", "delete", "b@one", "--yes");
       assertThat(qemu.status()).isEqualTo("running");
       qemu.quit();
