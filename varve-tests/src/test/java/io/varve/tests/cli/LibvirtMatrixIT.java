@@ -25,7 +25,7 @@ class LibvirtMatrixIT {
   private static LibvirtDaemon daemon;
 
   /// Creates the disks of the domain `web` and returns its elements, see [LibvirtBed#define].
-  private interface Elements {
+  interface Elements {
     String of(LibvirtBed bed) throws IOException;
   }
 
@@ -34,7 +34,7 @@ class LibvirtMatrixIT {
   /// @param snapshotNames what the output of each snapshot must name
   /// @param cloneNames what the output of the clone must name
   /// @param cloneLacks text of the original's definition that must not be in the clone's
-  private record Row(
+  record Row(
       String name,
       Elements elements,
       List<String> snapshotNames,
