@@ -183,7 +183,7 @@ systemctl is-failed varve-upkeep
 [ "$(systemctl show -P ExecMainStatus varve-upkeep)" = 3 ] || fail "no exit code 3"
 varve schedule set usb/new --keep none
 
-page troubleshooting 's/^varve snapshot revert shop@sunday/! &/'
+page troubleshooting 's/^varve snapshot show shop@sunday/! &/'
 mkdir /mnt/moved
 mv /srv/varve /mnt/moved/
 varve pool rescan /mnt/moved/varve --yes
