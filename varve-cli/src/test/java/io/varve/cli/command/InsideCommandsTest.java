@@ -202,7 +202,7 @@ class InsideCommandsTest {
         .containsEntry("code", "disk-exists")
         .containsKey("cure");
     assertThat(post("/pools/p/disks", Map.of("name", "c", "size", "8M", "colour", "red"), 400))
-        .containsEntry("detail", "createDisk takes no 'colour'");
+        .containsEntry("detail", "createDisk does not accept 'colour'");
     assertThat(post("/jobs/--help/run", Map.of(), 400).get("detail").toString())
         .contains("begins with a dash");
     assertThat(post("/pools/p/disks", Map.of("name", "c"), 400))
