@@ -56,7 +56,8 @@ public final class Names {
       throw new InvalidRequestException(
           ProblemCode.INVALID_NAME,
           what + " name '" + shown(name) + "' is not allowed",
-          "Use 1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or a digit, and no '..'. Non-Latin letters take more bytes; 40 of them fit.");
+          "Use 1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or a digit, and no"
+              + " '..'. Non-Latin letters take more bytes; 40 of them fit.");
     }
     return name;
   }

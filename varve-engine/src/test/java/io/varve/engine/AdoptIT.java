@@ -131,7 +131,8 @@ final class AdoptIT {
         .contains("internal snapshots (1)");
     List<DiskAddress> lowest = List.of(at("web@base"));
     assertThat(bed.varve.snapshots().preview(lowest).notes())
-        .containsExactly("the file of web@base also contains compute snapshots (1), which are deleted with it");
+        .containsExactly(
+            "the file of web@base also contains compute snapshots (1), which are deleted with it");
     bed.varve.snapshots().delete(lowest);
     bed.runJobs();
     requireHealthy(bed);

@@ -210,9 +210,14 @@ final class Handshake {
     data.requireEnd();
     if (extended) {
       error(
-          Option.STRUCTURED_REPLY, OptionReply.EXTENDED_REQUIRED, "extended headers are already negotiated");
+          Option.STRUCTURED_REPLY,
+          OptionReply.EXTENDED_REQUIRED,
+          "extended headers are already negotiated");
     } else if (structured) {
-      error(Option.STRUCTURED_REPLY, OptionReply.INVALID, "structured replies are already negotiated");
+      error(
+          Option.STRUCTURED_REPLY,
+          OptionReply.INVALID,
+          "structured replies are already negotiated");
     } else {
       structured = true;
       reply(Option.STRUCTURED_REPLY, OptionReply.ACK, 0);
@@ -222,7 +227,8 @@ final class Handshake {
   private void extended(OptionData data) throws IOException, BadOptionException {
     data.requireEnd();
     if (extended) {
-      error(Option.EXTENDED_HEADERS, OptionReply.INVALID, "extended headers are already negotiated");
+      error(
+          Option.EXTENDED_HEADERS, OptionReply.INVALID, "extended headers are already negotiated");
     } else {
       structured = true;
       extended = true;

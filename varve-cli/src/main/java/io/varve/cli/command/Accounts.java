@@ -30,7 +30,7 @@ final class Accounts {
     try {
       return new Accounts(session.varve().space().family(disk));
     } catch (VarveException e) {
-warn(session, disk.toString(), e);
+      warn(session, disk.toString(), e);
       return NONE;
     }
   }
@@ -42,7 +42,7 @@ warn(session, disk.toString(), e);
       try {
         all.byAddress.putAll(new Accounts(session.varve().space().disks(pool).nodes()).byAddress);
       } catch (VarveException e) {
-warn(session, "pool " + pool, e);
+        warn(session, "pool " + pool, e);
       }
     }
     return all;
@@ -60,7 +60,8 @@ warn(session, "pool " + pool, e);
   }
 
   static void warn(Session session, String subject, VarveException cause) {
-    EngineWarnings.print(session.terminal(), "the space of %s is unknown: %s".formatted(subject, cause.reason()));
+    EngineWarnings.print(
+        session.terminal(), "the space of %s is unknown: %s".formatted(subject, cause.reason()));
   }
 
   @Nullable SpaceAccount of(String address) {

@@ -21,13 +21,22 @@ import picocli.CommandLine.Option;
     name = "bench",
     hidden = true,
     description = {
-      "Measures how long a storage snapshot takes on disks of 1 GiB and 1 TiB. Each disk has", "1024 clusters of data, spread evenly. With --clones, measures fast clones of one", "snapshot instead. Prints a Markdown table.",
+      "Measures how long a storage snapshot takes on disks of 1 GiB and 1 TiB. Each disk has",
+      "1024 clusters of data, spread evenly. With --clones, measures fast clones of one",
+      "snapshot instead. Prints a Markdown table.",
     })
 final class BenchAction extends Action {
-  @Option(names = "--rounds", paramLabel = "N", defaultValue = "31", description = "number of snapshots of each disk")
+  @Option(
+      names = "--rounds",
+      paramLabel = "N",
+      defaultValue = "31",
+      description = "number of snapshots of each disk")
   int rounds;
 
-  @Option(names = "--clones", paramLabel = "N", description = "measure the creation of N fast clones")
+  @Option(
+      names = "--clones",
+      paramLabel = "N",
+      description = "measure the creation of N fast clones")
   int clones;
 
   @Option(names = "--dir", paramLabel = "DIR", description = "work in a new directory in DIR")

@@ -36,7 +36,14 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "check",
     description = {
-      "Checks the index and refcounts of every layer of a disk, as 'qemu-img check' does. The", "check does not repair anything. Clones are separate disks and need their own check.", "", "If a VM is running, everything it has written so far is checked, and it continues in a", "new layer. A snapshot that another program has modified counts as corrupt.", "", "The exit codes are those of qemu-img: 0 clean, 1 a file could not be checked, 2", "corrupt, 3 leaked clusters only (wasted space, no data loss).",
+      "Checks the index and refcounts of every layer of a disk, as 'qemu-img check' does. The",
+      "check does not repair anything. Clones are separate disks and need their own check.",
+      "",
+      "If a VM is running, everything it has written so far is checked, and it continues in a",
+      "new layer. A snapshot that another program has modified counts as corrupt.",
+      "",
+      "The exit codes are those of qemu-img: 0 clean, 1 a file could not be checked, 2",
+      "corrupt, 3 leaked clusters only (wasted space, no data loss).",
     },
     footerHeading = "%nExample:%n",
     footer = "  varve check shop")
@@ -186,7 +193,9 @@ final class CheckAction extends Action {
     if (!session.script()
         && reports.values().stream().allMatch(CheckReport::sound)
         && reports.values().stream().anyMatch(report -> report.leaks() > 0)) {
-      lines.add("Leaked clusters waste space but do not affect data. Free them while no VM or client uses these files:");
+      lines.add(
+          "Leaked clusters waste space but do not affect data. Free them while no VM or client uses"
+              + " these files:");
       lines.add("  varve doctor %s --deep --fix".formatted(tree.disk().pool()));
     }
     return lines;

@@ -33,7 +33,11 @@ final class CloneGroup {
       name = "fast",
       aliases = "linked",
       description = {
-        "Creates a fast (linked) clone, which is backed by a snapshot and stores only its own", "changes. It copies no data, whatever the size of the disk.", "", "If the source is a disk, a snapshot is taken first. If its VM is running, the clone is", "crash-consistent. External storage does not support fast clones.",
+        "Creates a fast (linked) clone, which is backed by a snapshot and stores only its own",
+        "changes. It copies no data, whatever the size of the disk.",
+        "",
+        "If the source is a disk, a snapshot is taken first. If its VM is running, the clone is",
+        "crash-consistent. External storage does not support fast clones.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -109,7 +113,14 @@ final class CloneGroup {
   @Command(
       name = "full",
       description = {
-        "Creates a full clone, an independent disk with a copy of all data. Holes and zeros are", "skipped, and blocks are shared if the file system supports reflinks. If the VM is", "running, the clone has the content of the disk at the start of the command. POOL/NAME", "may be in another pool.", "", "With --instant, the clone is usable at once. It starts as a fast clone in the pool of", "the source, and a job flattens it ('varve job run'). Any temporary snapshot is", "deleted afterwards.",
+        "Creates a full clone, an independent disk with a copy of all data. Holes and zeros are",
+        "skipped, and blocks are shared if the file system supports reflinks. If the VM is",
+        "running, the clone has the content of the disk at the start of the command. POOL/NAME",
+        "may be in another pool.",
+        "",
+        "With --instant, the clone is usable at once. It starts as a fast clone in the pool of",
+        "the source, and a job flattens it ('varve job run'). Any temporary snapshot is",
+        "deleted afterwards.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

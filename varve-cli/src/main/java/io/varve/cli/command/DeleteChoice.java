@@ -25,7 +25,8 @@ final class DeleteChoice {
       names = "--grace",
       paramLabel = "TIME",
       converter = SpanConverter.class,
-      description = "allow undelete for this long: 90m, 24h, 7d or none (default: the pool's setting)")
+      description =
+          "allow undelete for this long: 90m, 24h, 7d or none (default: the pool's setting)")
   @Nullable Duration grace;
 
   /// @param shown for people

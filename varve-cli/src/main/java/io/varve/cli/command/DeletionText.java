@@ -40,8 +40,7 @@ final class DeletionText {
                   freed,
                   outcome.movedBytes() == 0 ? "nothing" : session.size(outcome.movedBytes()));
       case MERGED ->
-          "deleted and merged: %s moved, %s"
-              .formatted(session.size(outcome.movedBytes()), freed);
+          "deleted and merged: %s moved, %s".formatted(session.size(outcome.movedBytes()), freed);
       case QUEUED -> "deleted; a job will merge its data";
       case RETIRED -> "deleted; its layer is kept while other layers depend on it";
       case WAITING ->

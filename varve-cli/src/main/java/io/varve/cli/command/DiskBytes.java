@@ -40,7 +40,8 @@ final class DiskBytes {
   @Command(
       name = "read",
       description = {
-        "Copies bytes of a disk or a snapshot (DISK@SNAP) to standard output. Offsets may be", "written as 1M or 0x100000.",
+        "Copies bytes of a disk or a snapshot (DISK@SNAP) to standard output. Offsets may be",
+        "written as 1M or 0x100000.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -85,7 +86,8 @@ final class DiskBytes {
   @Command(
       name = "write",
       description = {
-        "Writes data to a disk at OFFSET and flushes it. The data comes from standard input, a", "file, or a repeated byte. Snapshots are read-only.",
+        "Writes data to a disk at OFFSET and flushes it. The data comes from standard input, a",
+        "file, or a repeated byte. Snapshots are read-only.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -229,7 +231,8 @@ final class DiskBytes {
   @Command(
       name = "discard",
       description = {
-        "Discards a range of a disk, like a guest's TRIM. Whole clusters are returned to the", "file system. The content of the range is undefined afterwards.",
+        "Discards a range of a disk, like a guest's TRIM. Whole clusters are returned to the",
+        "file system. The content of the range is undefined afterwards.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk discard shop 1M 64K")

@@ -27,7 +27,16 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     aliases = "rm",
     description = {
-      "Deletes disks, and with --with-snapshots their snapshots. Fast clones keep working:", "shared layers remain until the last clone is deleted. On external storage the image", "file is deleted too; use 'varve disk unregister' to keep it.", "", "With --grace, or the pool's --undelete-for setting, a disk on virtual storage and its", "snapshots can be recovered for a time ('varve disk undelete'). They use their space", "until then.", "", "Varve detects an overlay outside the pool only while a program has it open. Protect", "its backing snapshot with 'varve snapshot hold'.",
+      "Deletes disks, and with --with-snapshots their snapshots. Fast clones keep working:",
+      "shared layers remain until the last clone is deleted. On external storage the image",
+      "file is deleted too; use 'varve disk unregister' to keep it.",
+      "",
+      "With --grace, or the pool's --undelete-for setting, a disk on virtual storage and its",
+      "snapshots can be recovered for a time ('varve disk undelete'). They use their space",
+      "until then.",
+      "",
+      "Varve detects an overlay outside the pool only while a program has it open. Protect",
+      "its backing snapshot with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -52,7 +52,8 @@ final class DiskGroup {
   @Command(
       name = "create",
       description = {
-        "Creates an empty disk. It is thin-provisioned: it uses space on the host only as it is", "written. The command prints the qcow2 file for the VM to open.",
+        "Creates an empty disk. It is thin-provisioned: it uses space on the host only as it is",
+        "written. The command prints the qcow2 file for the VM to open.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -81,7 +82,8 @@ final class DiskGroup {
     @Option(
         names = "--extended-l2",
         description =
-            "use 32 subclusters per cluster, so that a first write copies less (QEMU 5.2 or newer); the default on virtual storage")
+            "use 32 subclusters per cluster, so that a first write copies less (QEMU 5.2 or newer);"
+                + " the default on virtual storage")
     boolean extendedL2;
 
     @Option(
@@ -130,7 +132,9 @@ final class DiskGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists disks. ON HOST is the space that the active layer uses. REFERENCED is the data", "that the disk reads from all its layers, and EXCLUSIVE is the part that nothing else", "reads. IF DELETED is the space freed by deleting the disk and its snapshots.",
+        "Lists disks. ON HOST is the space that the active layer uses. REFERENCED is the data",
+        "that the disk reads from all its layers, and EXCLUSIVE is the part that nothing else",
+        "reads. IF DELETED is the space freed by deleting the disk and its snapshots.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -265,7 +269,12 @@ final class DiskGroup {
       name = "rename",
       aliases = "mv",
       description = {
-        "Renames a disk within its pool. No file is moved, and snapshots and clones are not", "affected.", "", "On virtual storage the disk may be in use. On external storage, stop its VM first. VMs", "request disks from 'varve serve' by name, so detach a served disk first and attach it", "again afterwards.",
+        "Renames a disk within its pool. No file is moved, and snapshots and clones are not",
+        "affected.",
+        "",
+        "On virtual storage the disk may be in use. On external storage, stop its VM first. VMs",
+        "request disks from 'varve serve' by name, so detach a served disk first and attach it",
+        "again afterwards.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk rename main/shop shop-old")
@@ -273,7 +282,10 @@ final class DiskGroup {
     @Parameters(index = "0", paramLabel = "DISK")
     String disk = "";
 
-    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "the new name, without the pool")
+    @Parameters(
+        index = "1",
+        paramLabel = "NEW-NAME",
+        description = "the new name, without the pool")
     String newName = "";
 
     @Override
@@ -289,7 +301,9 @@ final class DiskGroup {
   @Command(
       name = "resize",
       description = {
-        "Changes the virtual size of a disk. Growing uses almost no space, and the new range", "reads as zeros. Shrinking discards the data beyond the new size; it requires --shrink", "and a confirmation.",
+        "Changes the virtual size of a disk. Growing uses almost no space, and the new range",
+        "reads as zeros. Shrinking discards the data beyond the new size; it requires --shrink",
+        "and a confirmation.",
       },
       footerHeading = "%nExample:%n",
       footer = {"  varve disk resize shop 80G", "  varve disk resize shop +10G"})

@@ -76,7 +76,16 @@ final class DiskTransfer {
   @Command(
       name = "import",
       description = {
-        "Copies an image into a pool as a new disk. FILE is not modified. Holes and zeros are", "skipped.", "", "The format is detected from the content unless --format is given, and is shown in the", "output. A file without a format signature is imported as raw if its name ends with", ".raw, .img or .iso. A .vmdk may refer to data files in its directory. Each disk of an", "OVA becomes a disk: NAME, NAME-2 and so on.", "", "For a Hyper-V or ESXi VM with snapshots, give the newest image (.avhdx, .avhd, .vmdk).", "Its parent images must be in the same directory, and become snapshots.",
+        "Copies an image into a pool as a new disk. FILE is not modified. Holes and zeros are",
+        "skipped.",
+        "",
+        "The format is detected from the content unless --format is given, and is shown in the",
+        "output. A file without a format signature is imported as raw if its name ends with",
+        ".raw, .img or .iso. A .vmdk may refer to data files in its directory. Each disk of an",
+        "OVA becomes a disk: NAME, NAME-2 and so on.",
+        "",
+        "For a Hyper-V or ESXi VM with snapshots, give the newest image (.avhdx, .avhd, .vmdk).",
+        "Its parent images must be in the same directory, and become snapshots.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -106,7 +115,8 @@ final class DiskTransfer {
     void run(Session session) throws Exception {
       Path image = ofAddress(file).toAbsolutePath().normalize();
       if (file.toString().isEmpty()) {
-        throw new UsageException("the name of the image is empty", "give the path of an image file");
+        throw new UsageException(
+            "the name of the image is empty", "give the path of an image file");
       }
       if (Files.isDirectory(image)) {
         throw new UsageException(file + " is a directory", "give the path of an image in it");
@@ -153,7 +163,8 @@ final class DiskTransfer {
   @Command(
       name = "register",
       description = {
-        "Registers an existing qcow2 image on external storage as a disk, in place. Nothing is", "copied. Varve adds a header extension, which QEMU ignores.",
+        "Registers an existing qcow2 image on external storage as a disk, in place. Nothing is",
+        "copied. Varve adds a header extension, which QEMU ignores.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk register san/db /mnt/lun7/db.qcow2")
@@ -187,7 +198,8 @@ final class DiskTransfer {
   @Command(
       name = "unregister",
       description = {
-        "Removes a disk on external storage from Varve and keeps its image, including its", "compute snapshots. This is the inverse of register.",
+        "Removes a disk on external storage from Varve and keeps its image, including its",
+        "compute snapshots. This is the inverse of register.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve disk unregister san/db")
@@ -210,7 +222,9 @@ final class DiskTransfer {
   @Command(
       name = "export",
       description = {
-        "Exports a disk or a snapshot (DISK@SNAP) to a standalone image. The VM may be running;", "the image then has the content of the disk at the start of the command. The format is", "taken from --format, or else from the file name extension.",
+        "Exports a disk or a snapshot (DISK@SNAP) to a standalone image. The VM may be running;",
+        "the image then has the content of the disk at the start of the command. The format is",
+        "taken from --format, or else from the file name extension.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -235,7 +249,8 @@ final class DiskTransfer {
         names = "--compress",
         paramLabel = "zlib|zstd",
         description = {
-          "compress a qcow2 FILE: zlib works everywhere; zstd is much faster and needs QEMU 5.1", "or newer"
+          "compress a qcow2 FILE: zlib works everywhere; zstd is much faster and needs QEMU 5.1",
+          "or newer"
         })
     @Nullable Compression compress;
 

@@ -17,7 +17,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "undelete",
     description = {
-      "Recovers a deleted disk and the snapshots that were deleted with it. This requires a", "grace period, from --grace or from the pool's --undelete-for setting.", "", "'varve disk list --deleted' shows recoverable disks. If several had the name, the one", "with the most time left is recovered.",
+      "Recovers a deleted disk and the snapshots that were deleted with it. This requires a",
+      "grace period, from --grace or from the pool's --undelete-for setting.",
+      "",
+      "'varve disk list --deleted' shows recoverable disks. If several had the name, the one",
+      "with the most time left is recovered.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -29,7 +33,10 @@ final class DiskUndelete extends Action {
   @Parameters(paramLabel = "DISK")
   String disk = "";
 
-  @Option(names = "--as", paramLabel = "NEW-NAME", description = "a new name, if the old one is taken")
+  @Option(
+      names = "--as",
+      paramLabel = "NEW-NAME",
+      description = "a new name, if the old one is taken")
   @Nullable String newName;
 
   @Override

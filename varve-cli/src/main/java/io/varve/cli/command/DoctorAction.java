@@ -18,7 +18,16 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "doctor",
     description = {
-      "Finds problems in pools, and repairs them with --fix. It compares the files with the", "metadata, and reports missing, damaged, foreign and unreferenced layers, wrong", "backing files and permissions, stale indexes, interrupted operations, and VM", "definitions that refer to the wrong layer.", "", "--fix makes only unambiguous repairs and lists each one. It moves unreferenced files", "to the pool's 'set-aside' directory instead of deleting them.", "", "Exit codes: 0 no problems remain, 1 the check failed, 3 --fix can repair the remaining", "problems, 4 manual action is needed.",
+      "Finds problems in pools, and repairs them with --fix. It compares the files with the",
+      "metadata, and reports missing, damaged, foreign and unreferenced layers, wrong",
+      "backing files and permissions, stale indexes, interrupted operations, and VM",
+      "definitions that refer to the wrong layer.",
+      "",
+      "--fix makes only unambiguous repairs and lists each one. It moves unreferenced files",
+      "to the pool's 'set-aside' directory instead of deleting them.",
+      "",
+      "Exit codes: 0 no problems remain, 1 the check failed, 3 --fix can repair the remaining",
+      "problems, 4 manual action is needed.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

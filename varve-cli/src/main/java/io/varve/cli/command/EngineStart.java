@@ -31,8 +31,7 @@ final class EngineStart {
       return text.isEmpty() ? StoreReserve.USUAL : ReserveText.parse(text);
     } catch (IllegalArgumentException _) {
       throw new UsageException(
-          "VARVE_RESERVE: '" + text + "' is not a valid reserve",
-          "use VARVE_RESERVE=10G or 5%");
+          "VARVE_RESERVE: '" + text + "' is not a valid reserve", "use VARVE_RESERVE=10G or 5%");
     }
   }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.text.Words;
-import java.util.List;
 import io.varve.cli.Terminal;
+import io.varve.cli.text.Words;
 import io.varve.engine.ProgressListener;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /// Prints the engine's warnings on standard error, each once, and passes its progress on.
@@ -40,7 +40,8 @@ final class EngineWarnings implements ProgressListener {
   /// Wraps the warning on a terminal; a log gets it as one line.
   static void print(Terminal terminal, String message) {
     String text = "warning: " + message;
-    List<String> lines = terminal.tty().err() ? Words.wrap(text, terminal.columns()) : List.of(text);
+    List<String> lines =
+        terminal.tty().err() ? Words.wrap(text, terminal.columns()) : List.of(text);
     lines.forEach(terminal.err()::println);
   }
 }

@@ -15,7 +15,13 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "flatten",
     description = {
-      "Makes a fast clone independent by copying the data that it shares with other disks.", "The content of the clone does not change, and other clones and the source are not", "affected. Layers that nothing reads afterwards are freed.", "", "The work is a job that resumes after a crash. If it must copy into the clone's active", "layer, it waits while a VM writes to that layer. A disk served by 'varve serve' is", "flattened while in use.",
+      "Makes a fast clone independent by copying the data that it shares with other disks.",
+      "The content of the clone does not change, and other clones and the source are not",
+      "affected. Layers that nothing reads afterwards are freed.",
+      "",
+      "The work is a job that resumes after a crash. If it must copy into the clone's active",
+      "layer, it waits while a VM writes to that layer. A disk served by 'varve serve' is",
+      "flattened while in use.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -58,8 +58,7 @@ final class ImportCures {
                   "driver=luks,key-secret=s,file.filename=" + file.toString().replace(",", ",,"))
               + " -O qcow2 "
               + ShellWord.of(beside(file, ".qcow2"));
-      case WIM ->
-          "it contains files, not a disk: create an empty disk and install Windows from it";
+      case WIM -> "it contains files, not a disk: create an empty disk and install Windows from it";
       case VMA ->
           "extract it on a Proxmox host, and import the disks: vma extract " + word + " DIR";
       case EWF ->

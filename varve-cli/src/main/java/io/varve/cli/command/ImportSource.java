@@ -36,8 +36,7 @@ record ImportSource(List<ImportSpec> images, String told) {
     if (declared != null) {
       LayerFormat format = DiskTransfer.declared(declared);
       return one(
-          ImportSpec.declared(file, format),
-          "imported as %s (--format)".formatted(format.id()));
+          ImportSpec.declared(file, format), "imported as %s (--format)".formatted(format.id()));
     }
     try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE)) {
       if (storage.size() == 0) {
@@ -68,7 +67,8 @@ record ImportSource(List<ImportSpec> images, String told) {
       throws IOException {
     Path descriptor = content == FileContent.VMDK ? ImportCures.descriptorOf(file) : null;
     if (descriptor != null) {
-      throw refused(file, "one part of a VMDK", "import the whole VMDK: " + ShellWord.of(descriptor));
+      throw refused(
+          file, "one part of a VMDK", "import the whole VMDK: " + ShellWord.of(descriptor));
     }
     String words =
         content.words()
@@ -85,8 +85,7 @@ record ImportSource(List<ImportSpec> images, String told) {
           "if you trust it, add --format vmdk; the files that it refers to are then read");
     }
     String whatever = named == null ? "" : ", although its name suggests " + named.id();
-    String otherwise =
-        named == LayerFormat.RAW ? " (--format raw imports the file as it is)" : "";
+    String otherwise = named == LayerFormat.RAW ? " (--format raw imports the file as it is)" : "";
     return one(ImportSpec.found(file, format), words + whatever + otherwise);
   }
 

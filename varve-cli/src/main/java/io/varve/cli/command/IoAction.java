@@ -19,7 +19,12 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "io",
     description = {
-      "Shows the host I/O that guest I/O causes. It lists the requests made through Varve,", "and the resulting reads, writes, bytes and flushes on the host.", "", "With --probe, it writes to scratch images in the disk's pool before and after a", "snapshot of each kind, and shows the cost of one guest write. COW is a compute", "snapshot, and ROW a storage snapshot. Bytes include reads and writes.",
+      "Shows the host I/O that guest I/O causes. It lists the requests made through Varve,",
+      "and the resulting reads, writes, bytes and flushes on the host.",
+      "",
+      "With --probe, it writes to scratch images in the disk's pool before and after a",
+      "snapshot of each kind, and shows the cost of one guest write. COW is a compute",
+      "snapshot, and ROW a storage snapshot. Bytes include reads and writes.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -21,7 +21,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "job",
     description = {
-      "Manages background work, such as merges after a delete. A command that moves data", "creates a job and runs it at once. With --background the job is queued for 'varve job", "run' or 'varve upkeep'. An interrupted job resumes on its next run.", "", "JOB is an id from 'varve job list', or a unique prefix of one.",
+      "Manages background work, such as merges after a delete. A command that moves data",
+      "creates a job and runs it at once. With --background the job is queued for 'varve job",
+      "run' or 'varve upkeep'. An interrupted job resumes on its next run.",
+      "",
+      "JOB is an id from 'varve job list', or a unique prefix of one.",
     },
     subcommands = {
       JobGroup.ListAll.class,
@@ -41,7 +45,8 @@ final class JobGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists unfinished jobs. DONE and TOTAL are the exact bytes of data to move. Data that", "the file system can reflink takes no extra space.",
+        "Lists unfinished jobs. DONE and TOTAL are the exact bytes of data to move. Data that",
+        "the file system can reflink takes no extra space.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve job list", "  varve job list main --all --json"})
@@ -130,7 +135,9 @@ final class JobGroup {
   @Command(
       name = "run",
       description = {
-        "Runs the given jobs, or all runnable jobs. Without arguments, it skips paused jobs and", "jobs outside their window, and retries waiting jobs. It returns when no job can make", "progress, with exit code 1 if a job failed.",
+        "Runs the given jobs, or all runnable jobs. Without arguments, it skips paused jobs and",
+        "jobs outside their window, and retries waiting jobs. It returns when no job can make",
+        "progress, with exit code 1 if a job failed.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -170,7 +177,10 @@ final class JobGroup {
   @Command(
       name = "wait",
       description = {
-        "Waits until the given jobs, or all jobs, have finished or are paused or blocked. It", "runs the jobs itself unless another process does, and waits for time windows and for", "layers in use. After --timeout it returns with exit code 1 if a job is unfinished;", "the job resumes on its next run.",
+        "Waits until the given jobs, or all jobs, have finished or are paused or blocked. It",
+        "runs the jobs itself unless another process does, and waits for time windows and for",
+        "layers in use. After --timeout it returns with exit code 1 if a job is unfinished;",
+        "the job resumes on its next run.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -202,7 +212,8 @@ final class JobGroup {
             .terminal()
             .err()
             .println(
-                ("waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list'" + " shows the reasons")
+                ("waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list'"
+                        + " shows the reasons")
                     .formatted(Count.of(awaited.size(), "job")));
       }
       List<JobView> views =
@@ -229,7 +240,9 @@ final class JobGroup {
   @Command(
       name = "pause",
       description = {
-        "Pauses jobs until they are resumed. A running job stops promptly, also in another", "process, and keeps its progress. A VM whose disk was locked by the job can then", "start.",
+        "Pauses jobs until they are resumed. A running job stops promptly, also in another",
+        "process, and keeps its progress. A VM whose disk was locked by the job can then",
+        "start.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve job pause 3f2a91bc")
@@ -259,7 +272,9 @@ final class JobGroup {
   @Command(
       name = "cancel",
       description = {
-        "Cancels jobs and frees the data that they have copied. No disk or snapshot changes. A", "layer that was to be merged stays retired until 'varve pool collect' queues the merge", "again.",
+        "Cancels jobs and frees the data that they have copied. No disk or snapshot changes. A",
+        "layer that was to be merged stays retired until 'varve pool collect' queues the merge",
+        "again.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve job cancel 3f2a91bc")

@@ -56,8 +56,8 @@ final class LayerLimitWarnings {
   private static String limit(VmLayerCount count) {
     if (count.safe() < count.limit()) {
       return ("libvirt counts %d layers of %s. Above %d, libvirt 10.8 to 11.10 does not start VM"
-                  + " %s, and stops it when the daemon restarts, unless it has the fix from libvirt"
-                  + " 12.0.")
+              + " %s, and stops it when the daemon restarts, unless it has the fix from libvirt"
+              + " 12.0.")
           .formatted(count.counted(), count.disk(), count.safe(), count.vm());
     }
     return "libvirt allows %d more snapshots of %s while VM %s runs (%d of %d layers)."

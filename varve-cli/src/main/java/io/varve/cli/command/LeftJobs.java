@@ -46,7 +46,8 @@ final class LeftJobs {
     }
     if (jobs.stream().anyMatch(job -> needsNextRun(session, job))) {
       lines.add(
-          "  the next 'varve job run' retries waiting jobs; they need free space, or a VM to stop or take another snapshot");
+          "  the next 'varve job run' retries waiting jobs; they need free space, or a VM to stop"
+              + " or take another snapshot");
     }
     return lines;
   }

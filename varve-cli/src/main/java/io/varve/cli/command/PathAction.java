@@ -13,7 +13,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "path",
     description = {
-      "Prints the path of the qcow2 file that a VM opens for this disk. Query it at every VM", "start: each snapshot and each revert gives the disk a new file, and the old one", "becomes read-only.",
+      "Prints the path of the qcow2 file that a VM opens for this disk. Query it at every VM",
+      "start: each snapshot and each revert gives the disk a new file, and the old one",
+      "becomes read-only.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

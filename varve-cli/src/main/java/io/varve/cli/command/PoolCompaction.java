@@ -67,7 +67,10 @@ final class PoolCompaction {
   @Command(
       name = "compact",
       description = {
-        "Frees space and shortens chains without deleting any snapshot. It merges each retired", "layer that has a single child into that child, including clones. It also punches", "unreferenced data out of retired layers that must remain. Each step is a job. To", "compact automatically, see 'varve pool set'.",
+        "Frees space and shortens chains without deleting any snapshot. It merges each retired",
+        "layer that has a single child into that child, including clones. It also punches",
+        "unreferenced data out of retired layers that must remain. Each step is a job. To",
+        "compact automatically, see 'varve pool set'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -168,7 +171,8 @@ final class PoolCompaction {
   static @Nullable String warning(Session session, String pool, int depth) {
     CompactionPolicy policy = session.varve().pools().compaction(pool);
     return policy.isDeep(depth)
-        ? ("%d layers, more than the limit of %d (--compact-depth): delete snapshots" + " that are not needed")
+        ? ("%d layers, more than the limit of %d (--compact-depth): delete snapshots"
+                + " that are not needed")
             .formatted(depth, policy.softDepth())
         : null;
   }

@@ -28,7 +28,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "pool",
     description = {
-      "Manages pools, which hold disks. Virtual storage is a directory that Varve manages,", "with one file per layer. External storage is an existing directory or block device,", "with one image per disk.",
+      "Manages pools, which hold disks. Virtual storage is a directory that Varve manages,",
+      "with one file per layer. External storage is an existing directory or block device,",
+      "with one image per disk.",
     },
     subcommands = {
       PoolGroup.Create.class,
@@ -52,7 +54,12 @@ final class PoolGroup {
   @Command(
       name = "create",
       description = {
-        "Creates a pool in FOLDER and probes the capabilities of its storage. Virtual storage", "supports storage snapshots (external snapshots, in libvirt's terms) and fast clones.", "External storage supports compute snapshots (internal snapshots).", "", "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in FOLDER. External", "storage is not modified.",
+        "Creates a pool in FOLDER and probes the capabilities of its storage. Virtual storage",
+        "supports storage snapshots (external snapshots, in libvirt's terms) and fast clones.",
+        "External storage supports compute snapshots (internal snapshots).",
+        "",
+        "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in FOLDER. External",
+        "storage is not modified.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -96,7 +103,8 @@ final class PoolGroup {
       lines.add("  next: " + next(pool.path()));
       if (kind == PoolKind.VIRTUAL && hasImages(pool.path())) {
         lines.add(
-            ("  existing images are not modified; to use one as a disk: varve disk adopt" + " %s/NAME FILE")
+            ("  existing images are not modified; to use one as a disk: varve disk adopt"
+                    + " %s/NAME FILE")
                 .formatted(name));
       }
       session.answer(Shapes.pool(pool), lines);
@@ -113,7 +121,8 @@ final class PoolGroup {
     private String next(Path place) {
       return Files.isDirectory(place)
           ? "varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE".formatted(name, name)
-          : ("varve disk create %s/NAME 10G --format-device; or, if the device contains a" + " qcow2 image: varve disk register %s/NAME %s")
+          : ("varve disk create %s/NAME 10G --format-device; or, if the device contains a"
+                  + " qcow2 image: varve disk register %s/NAME %s")
               .formatted(name, name, place);
     }
   }
@@ -171,7 +180,9 @@ final class PoolGroup {
   @Command(
       name = "show",
       description = {
-        "Shows a pool, its members and its capabilities. It probes the storage with a temporary", "file, and lists the supported operations, with the reason and the fix for each", "unsupported one.",
+        "Shows a pool, its members and its capabilities. It probes the storage with a temporary",
+        "file, and lists the supported operations, with the reason and the fix for each",
+        "unsupported one.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool show main")
@@ -201,7 +212,10 @@ final class PoolGroup {
   @Command(
       name = "rescan",
       description = {
-        "Rebuilds the metadata of a pool from its files. Disks, snapshots and their tree are", "recovered; nothing is deleted or copied. Give a pool name, or the directory of a", "virtual pool that is unknown or has moved. It asks for confirmation if the pool has", "disks.",
+        "Rebuilds the metadata of a pool from its files. Disks, snapshots and their tree are",
+        "recovered; nothing is deleted or copied. Give a pool name, or the directory of a",
+        "virtual pool that is unknown or has moved. It asks for confirmation if the pool has",
+        "disks.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -255,7 +269,10 @@ final class PoolGroup {
   @Command(
       name = "collect",
       description = {
-        "Removes layers that are no longer needed. Retired layers that nothing reads are", "deleted, and those that only one disk reads are merged into it. Each delete does this", "for its own disk. Recoverable snapshots are kept until their grace period ends,", "unless --now is given.",
+        "Removes layers that are no longer needed. Retired layers that nothing reads are",
+        "deleted, and those that only one disk reads are merged into it. Each delete does this",
+        "for its own disk. Recoverable snapshots are kept until their grace period ends,",
+        "unless --now is given.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool collect main --now")
@@ -263,7 +280,9 @@ final class PoolGroup {
     @Parameters(paramLabel = "POOL")
     String name = "";
 
-    @Option(names = "--now", description = "also remove deleted snapshots that are still recoverable")
+    @Option(
+        names = "--now",
+        description = "also remove deleted snapshots that are still recoverable")
     boolean now;
 
     @Override
@@ -296,7 +315,8 @@ final class PoolGroup {
   @Command(
       name = "forget",
       description = {
-        "Removes a pool from the catalog and keeps its files. 'varve pool rescan FOLDER' adds a", "virtual pool again.",
+        "Removes a pool from the catalog and keeps its files. 'varve pool rescan FOLDER' adds a",
+        "virtual pool again.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool forget old --with-disks")
@@ -309,7 +329,8 @@ final class PoolGroup {
 
     @Override
     void run(Session session) throws Exception {
-      if (session.confirmed("Removes pool %s from the catalog. Its files are kept.".formatted(name))) {
+      if (session.confirmed(
+          "Removes pool %s from the catalog. Its files are kept.".formatted(name))) {
         session.varve().pools().forget(name, withDisks);
         session.answer(Shapes.shape().with("forgotten", name), "pool " + name + ": forgotten");
       }

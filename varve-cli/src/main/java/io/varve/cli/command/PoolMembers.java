@@ -39,7 +39,9 @@ final class PoolMembers {
   @Command(
       name = "add-host",
       description = {
-        "Records a host that shares the pool. Record every host, including this one. Two hosts", "without a witness have no quorum for shared metadata, so storage snapshots and fast", "clones are refused.",
+        "Records a host that shares the pool. Record every host, including this one. Two hosts",
+        "without a witness have no quorum for shared metadata, so storage snapshots and fast",
+        "clones are refused.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool add-host main host-2")
@@ -73,7 +75,9 @@ final class PoolMembers {
   @Command(
       name = "add-witness",
       description = {
-        "Records a witness of the pool. A witness holds no disks but counts towards a majority,", "so two hosts and a witness have a quorum. It does not count under the profile", "'strict'.",
+        "Records a witness of the pool. A witness holds no disks but counts towards a majority,",
+        "so two hosts and a witness have a quorum. It does not count under the profile",
+        "'strict'.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve pool add-witness main witness-1")
@@ -107,7 +111,8 @@ final class PoolMembers {
   @Command(
       name = "set-profile",
       description =
-          "Sets which members count towards a majority: quorum (hosts and witnesses) or strict (hosts).",
+          "Sets which members count towards a majority: quorum (hosts and witnesses) or strict"
+              + " (hosts).",
       footerHeading = "%nExample:%n",
       footer = "  varve pool set-profile main strict")
   static final class SetProfile extends Change {

@@ -18,7 +18,21 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "set",
     description = {
-      "Changes the settings of a pool.", "", "--undelete-for sets a grace period for snapshots and disks deleted from now on ('varve", "snapshot undelete', 'varve disk undelete'). After it, their space is freed by the", "next delete, 'varve job run' or 'varve pool collect'. By default, space is freed at", "once.", "", "--compact-depth and --compact-dead compact the pool whenever its jobs run ('varve pool", "compact'). Compaction never deletes a snapshot.", "", "With subclusters (--extended-l2), the first write after a snapshot does not copy the", "rest of its cluster. They require QEMU 5.2 or newer.", "", "--reserve is the free space that imports and merges leave untouched (default: 5%% of", "the file system, at most 1 GiB). VARVE_RESERVE overrides it.",
+      "Changes the settings of a pool.",
+      "",
+      "--undelete-for sets a grace period for snapshots and disks deleted from now on ('varve",
+      "snapshot undelete', 'varve disk undelete'). After it, their space is freed by the",
+      "next delete, 'varve job run' or 'varve pool collect'. By default, space is freed at",
+      "once.",
+      "",
+      "--compact-depth and --compact-dead compact the pool whenever its jobs run ('varve pool",
+      "compact'). Compaction never deletes a snapshot.",
+      "",
+      "With subclusters (--extended-l2), the first write after a snapshot does not copy the",
+      "rest of its cluster. They require QEMU 5.2 or newer.",
+      "",
+      "--reserve is the free space that imports and merges leave untouched (default: 5%% of",
+      "the file system, at most 1 GiB). VARVE_RESERVE overrides it.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -42,15 +56,13 @@ final class PoolSettings extends Action {
   @Option(
       names = "--compact-depth",
       paramLabel = "N|off",
-      description =
-          "merge retired layers into clones that have more layers than this")
+      description = "merge retired layers into clones that have more layers than this")
   @Nullable String depth;
 
   @Option(
       names = "--compact-dead",
       paramLabel = "PERCENT|off",
-      description =
-          "reclaim unreferenced data once it reaches this share of the frozen layers")
+      description = "reclaim unreferenced data once it reaches this share of the frozen layers")
   @Nullable String dead;
 
   @Option(

@@ -96,8 +96,10 @@ final class PreviewText {
   private static String line(Session session, Step step) {
     String layers = Words.names(step.layers());
     return switch (step.action()) {
-      case REMOVE -> "%s: its file is deleted, %s".formatted(layers, session.size(step.freedBytes()));
-      case KEEP -> "%s: deleted; its file is kept for the layers that depend on it".formatted(layers);
+      case REMOVE ->
+          "%s: its file is deleted, %s".formatted(layers, session.size(step.freedBytes()));
+      case KEEP ->
+          "%s: deleted; its file is kept for the layers that depend on it".formatted(layers);
       case MERGE ->
           "%s: merged %s %s, %s moved, %s"
               .formatted(

@@ -13,7 +13,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "promote",
     description = {
-      "Makes a fast clone the owner of the snapshots that it is backed by. The original disk", "becomes a clone, and can then be deleted. No data is moved or changed, and both disks", "may be in use. To undo it, promote the other disk.",
+      "Makes a fast clone the owner of the snapshots that it is backed by. The original disk",
+      "becomes a clone, and can then be deleted. No data is moved or changed, and both disks",
+      "may be in use. To undo it, promote the other disk.",
     },
     footerHeading = "%nExample: test an upgrade in a clone, then keep it:%n",
     footer = {

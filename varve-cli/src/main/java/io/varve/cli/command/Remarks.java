@@ -115,7 +115,8 @@ final class Remarks {
   @Command(
       name = "set",
       description = {
-        "Sets the description or the expiry time of a snapshot. The first 'varve upkeep' after", "that time deletes the snapshot, unless it is held or has clones.",
+        "Sets the description or the expiry time of a snapshot. The first 'varve upkeep' after",
+        "that time deletes the snapshot, unless it is held or has clones.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

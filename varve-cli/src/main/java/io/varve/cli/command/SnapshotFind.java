@@ -26,7 +26,9 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "find",
     description = {
-      "Lists the snapshots of all disks and VMs in one table, oldest first. Use it to find", "forgotten snapshots. EXCLUSIVE is data that nothing else reads. WHAT is a pool, a", "disk, a VM, or a pattern such as 'main/*@before-*'.",
+      "Lists the snapshots of all disks and VMs in one table, oldest first. Use it to find",
+      "forgotten snapshots. EXCLUSIVE is data that nothing else reads. WHAT is a pool, a",
+      "disk, a VM, or a pattern such as 'main/*@before-*'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -111,7 +113,7 @@ final class SnapshotFind extends Action {
           .nodes()
           .forEach(node -> accounts.put(node.address(), node));
     } catch (VarveException e) {
-Accounts.warn(session, "pool " + pool, e);
+      Accounts.warn(session, "pool " + pool, e);
     }
     return accounts;
   }

@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
     name = "snapshot",
     aliases = "snap",
     description = {
-      "Manages snapshots of single disks. DISK@NAME is a saved state that you can revert to", "or clone. It is not a backup: it is stored with the disk and is lost with it.",
+      "Manages snapshots of single disks. DISK@NAME is a saved state that you can revert to",
+      "or clone. It is not a backup: it is stored with the disk and is lost with it.",
     },
     subcommands = {
       SnapshotGroup.Create.class,
@@ -72,7 +73,14 @@ final class SnapshotGroup {
       name = "create",
       aliases = "take",
       description = {
-        "Takes a snapshot of a disk. It copies no data. On virtual storage, the active layer is", "frozen and later writes go to a new file (redirect-on-write). On external storage,", "the snapshot is stored inside the image (copy-on-write). 'varve io DISK --probe'", "measures the cost of later writes.", "", "A VM may be running on the disk if Varve can reach it ('varve vm add'). Any other", "program must close the disk first. 'varve vm snapshot' takes all disks of a VM", "atomically.",
+        "Takes a snapshot of a disk. It copies no data. On virtual storage, the active layer is",
+        "frozen and later writes go to a new file (redirect-on-write). On external storage,",
+        "the snapshot is stored inside the image (copy-on-write). 'varve io DISK --probe'",
+        "measures the cost of later writes.",
+        "",
+        "A VM may be running on the disk if Varve can reach it ('varve vm add'). Any other",
+        "program must close the disk first. 'varve vm snapshot' takes all disks of a VM",
+        "atomically.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -134,7 +142,16 @@ final class SnapshotGroup {
       name = "list",
       aliases = {"ls", "tree"},
       description = {
-        "Shows the snapshot tree of a disk, or of all disks that have snapshots. The tree", "includes clones and the current position of the disk.", "", "DATA is the guest data in the layer, INDEX the size of its tables, and ON HOST the", "space that it uses (for a compute snapshot, the space that only it uses). With", "--space, EXCLUSIVE is the data that nothing else reads, and IF DELETED the space", "freed by deleting only that node.", "", "-H prints one line per node: disk, name, parent, kind, role, time, data, index, host,", "referenced, exclusive, freed if deleted.",
+        "Shows the snapshot tree of a disk, or of all disks that have snapshots. The tree",
+        "includes clones and the current position of the disk.",
+        "",
+        "DATA is the guest data in the layer, INDEX the size of its tables, and ON HOST the",
+        "space that it uses (for a compute snapshot, the space that only it uses). With",
+        "--space, EXCLUSIVE is the data that nothing else reads, and IF DELETED the space",
+        "freed by deleting only that node.",
+        "",
+        "-H prints one line per node: disk, name, parent, kind, role, time, data, index, host,",
+        "referenced, exclusive, freed if deleted.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -219,7 +236,8 @@ final class SnapshotGroup {
   @Command(
       name = "show",
       description = {
-        "Shows the details of a snapshot. They include its kind, time, file, dependents, shared", "and exclusive data, and the space that deleting it would free.",
+        "Shows the details of a snapshot. They include its kind, time, file, dependents, shared",
+        "and exclusive data, and the space that deleting it would free.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot show shop@clean")
@@ -297,7 +315,11 @@ final class SnapshotGroup {
       name = "revert",
       aliases = "rollback",
       description = {
-        "Reverts a disk to a snapshot. All other snapshots are kept, including newer ones.", "Changes since the last snapshot are lost, unless --keep-as saves them or the pool has", "a grace period ('varve pool set').", "", "Stop the VM first, or use 'varve vm revert'.",
+        "Reverts a disk to a snapshot. All other snapshots are kept, including newer ones.",
+        "Changes since the last snapshot are lost, unless --keep-as saves them or the pool has",
+        "a grace period ('varve pool set').",
+        "",
+        "Stop the VM first, or use 'varve vm revert'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -42,7 +42,9 @@ final class SnapshotLabels {
   @Command(
       name = "hold",
       description = {
-        "Protects a storage snapshot from deletion, also together with its disk. A refused", "delete names the holder and the reason. The hold survives a rescan of the pool. The", "snapshot can still be read, cloned, renamed and reverted to.",
+        "Protects a storage snapshot from deletion, also together with its disk. A refused",
+        "delete names the holder and the reason. The hold survives a rescan of the pool. The",
+        "snapshot can still be read, cloned, renamed and reverted to.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -105,7 +107,8 @@ final class SnapshotLabels {
       name = "rename",
       aliases = "mv",
       description = {
-        "Renames a storage snapshot. Its children, clones and hold are not affected. The disk", "may be in use.",
+        "Renames a storage snapshot. Its children, clones and hold are not affected. The disk",
+        "may be in use.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot rename shop@tuesday before-upgrade")
@@ -113,7 +116,10 @@ final class SnapshotLabels {
     @Parameters(index = "0", paramLabel = "DISK@NAME")
     String snapshot = "";
 
-    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "the new name, without the disk")
+    @Parameters(
+        index = "1",
+        paramLabel = "NEW-NAME",
+        description = "the new name, without the disk")
     String newName = "";
 
     @Override

@@ -16,7 +16,11 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "undelete",
     description = {
-      "Recovers a deleted storage snapshot. This requires a grace period, from --grace or", "from the pool's --undelete-for setting.", "", "'varve snapshot list --deleted' shows recoverable snapshots. If several had the name,", "the one with the most time left is recovered.",
+      "Recovers a deleted storage snapshot. This requires a grace period, from --grace or",
+      "from the pool's --undelete-for setting.",
+      "",
+      "'varve snapshot list --deleted' shows recoverable snapshots. If several had the name,",
+      "the one with the most time left is recovered.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -31,7 +35,10 @@ final class UndeleteAction extends Action {
   @Parameters(index = "1", arity = "0..1", hidden = true)
   @Nullable String name;
 
-  @Option(names = "--as", paramLabel = "NEW-NAME", description = "a new name, if the old one is taken")
+  @Option(
+      names = "--as",
+      paramLabel = "NEW-NAME",
+      description = "a new name, if the old one is taken")
   @Nullable String newName;
 
   @Override

@@ -16,7 +16,12 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "where",
     description = {
-      "Shows where the bytes of a disk or snapshot are stored on the host. For each range it", "lists the layer, the offset in its file, and whether the range is data, zeros or", "unallocated.", "", "Without OFFSET it shows the whole disk, and without LENGTH one byte. Frozen layers are", "shown as DISK@SNAP, and the active layer as POOL/DISK.",
+      "Shows where the bytes of a disk or snapshot are stored on the host. For each range it",
+      "lists the layer, the offset in its file, and whether the range is data, zeros or",
+      "unallocated.",
+      "",
+      "Without OFFSET it shows the whole disk, and without LENGTH one byte. Frozen layers are",
+      "shown as DISK@SNAP, and the active layer as POOL/DISK.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

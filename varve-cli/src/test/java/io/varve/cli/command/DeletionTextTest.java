@@ -40,8 +40,7 @@ class DeletionTextTest {
   void saysThatAMergeTookMoreThanItGaveBack() {
     assertThat(
             lines(new DeleteOutcome(How.MERGED, -4096, 1024, 0, 0, true, 0, List.of(), List.of())))
-        .containsExactly(
-            "d@s: deleted and merged: 1 KiB moved, 4 KiB more used");
+        .containsExactly("d@s: deleted and merged: 1 KiB moved, 4 KiB more used");
   }
 
   @Test
@@ -51,7 +50,8 @@ class DeletionTextTest {
                 new DeleteOutcome(
                     How.FREED_IN_FILE, 0, 0, 65536, 0, false, 0, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; 64 KiB freed inside the image for reuse; the storage cannot punch holes");
+            "d@s: deleted; 64 KiB freed inside the image for reuse; the storage cannot punch"
+                + " holes");
   }
 
   @Test
@@ -61,6 +61,7 @@ class DeletionTextTest {
                 new DeleteOutcome(
                     How.FREED_IN_FILE, 0, 0, 65536, 65536, true, 0, List.of(), List.of())))
         .containsExactly(
-            "d@s: deleted; 64 KiB freed inside the image, 64 KiB of it returned to the file system");
+            "d@s: deleted; 64 KiB freed inside the image, 64 KiB of it returned to the file"
+                + " system");
   }
 }

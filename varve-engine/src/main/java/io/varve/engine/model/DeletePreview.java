@@ -45,7 +45,8 @@ public record DeletePreview(
     all.addAll(names);
     List<String> more = new ArrayList<>(notes);
     if (names.size() > 1) {
-      more.add("data that several of the compute snapshots share is also freed, but not counted here");
+      more.add(
+          "data that several of the compute snapshots share is also freed, but not counted here");
     }
     long back = punched ? bytes : 0;
     return new DeletePreview(

@@ -160,7 +160,8 @@ public interface OpenGate {
 
   private static BackingChainException missing(Path layer, BackingReference base, Path target) {
     return new BackingChainException(
-        ("%s: the backing file '%s' is missing, looked at %s; restore it, or name the" + " right one with")
+        ("%s: the backing file '%s' is missing, looked at %s; restore it, or name the"
+                    + " right one with")
                 .formatted(layer, base.name(), target)
             + " a rebase");
   }

@@ -108,7 +108,8 @@ final class Reopener {
     boolean same = found.equals(before);
     if (!same && (!found.key().equals(before.key()) || (layerId != null && !layerId.equals(id)))) {
       throw new BackingChainException(
-          ("%s: its backing file %s was replaced while the chain was open; restore the" + " right file and")
+          ("%s: its backing file %s was replaced while the chain was open; restore the"
+                      + " right file and")
                   .formatted(namedBy, path)
               + " open the disk again");
     }

@@ -120,7 +120,8 @@ final class QcowLayer extends ForeignLayer {
     long index = at >>> (clusterBits + tableBits);
     long second = table.int64(tableOffset + index * Long.BYTES);
     if (!isPlace(second)) {
-      throw Refused.invalid(storage(), "the L2 table of guest offset " + at + " has an invalid offset");
+      throw Refused.invalid(
+          storage(), "the L2 table of guest offset " + at + " has an invalid offset");
     }
     return second;
   }
@@ -154,7 +155,8 @@ final class QcowLayer extends ForeignLayer {
       return new LayerExtent(at, part, ExtentKind.COMPRESSED, packedAt(entry));
     }
     if (!isPlace(entry)) {
-      throw Refused.invalid(storage(), "the cluster of guest offset " + at + " has an invalid offset");
+      throw Refused.invalid(
+          storage(), "the cluster of guest offset " + at + " has an invalid offset");
     }
     return new LayerExtent(at, part, ExtentKind.DATA, entry + in);
   }

@@ -76,7 +76,8 @@ final class VhdxLog {
     if (Long.compareUnsigned(length, Math.ceilDiv(file.size(), SECTOR) * SECTOR) > 0) {
       throw Refused.invalid(
           file,
-          ("the file has %d bytes, and had %s when the log of the VHDX was written: it" + " is truncated")
+          ("the file has %d bytes, and had %s when the log of the VHDX was written: it"
+                  + " is truncated")
               .formatted(file.size(), Long.toUnsignedString(length)));
     }
     for (long at : run) {

@@ -83,7 +83,8 @@ public final class ConvertOp {
           "%s has %d bytes, too few for %d".formatted(to.top().name(), to.size(), sources.total()));
     }
     if (options.compressed() && !(to.top() instanceof Qcow2Layer)) {
-      throw new IllegalArgumentException(to.top().name() + ": its format does not support compression");
+      throw new IllegalArgumentException(
+          to.top().name() + ": its format does not support compression");
     }
     ConvertOp op = new ConvertOp(sources, to, options);
     op.countIfHeard();

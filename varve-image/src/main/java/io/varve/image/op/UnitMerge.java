@@ -41,7 +41,12 @@ public final class UnitMerge implements LayerMerge {
     }
   }
 
-  private UnitMerge(Chain chain, Qcow2Layer target, List<Layer> topFirst, long beneath, List<Qcow2Layer> withBitmaps) {
+  private UnitMerge(
+      Chain chain,
+      Qcow2Layer target,
+      List<Layer> topFirst,
+      long beneath,
+      List<Qcow2Layer> withBitmaps) {
     this.withBitmaps = withBitmaps;
     this.layers = new MergedLayers<>(topFirst);
     this.target = target;
@@ -55,7 +60,8 @@ public final class UnitMerge implements LayerMerge {
   /// @param topFirst the layers to merge, the first ones of the chain
   /// @param beneath size of the disk beneath all of them, 0 if there is none
   public static UnitMerge of(Chain chain, List<Qcow2Layer> topFirst, long beneath) {
-    return new UnitMerge(chain, topFirst.getFirst(), List.copyOf(topFirst), beneath, List.copyOf(topFirst));
+    return new UnitMerge(
+        chain, topFirst.getFirst(), List.copyOf(topFirst), beneath, List.copyOf(topFirst));
   }
 
   /// As [#of], with layers of any format beneath the keeper.

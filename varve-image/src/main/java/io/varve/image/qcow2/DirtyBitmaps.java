@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2;
 
-import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.BitmapException;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.qcow2.bitmap.BitmapState;
 import io.varve.image.qcow2.bitmap.BitmapStore;
 import io.varve.image.qcow2.bitmap.LostBitmapsException;
 import io.varve.image.qcow2.format.BitmapDirectoryEntry;
+import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

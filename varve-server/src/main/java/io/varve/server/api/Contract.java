@@ -246,7 +246,8 @@ final class Contract {
           default -> false;
         };
     if (relative) {
-      throw new IllegalArgumentException("'%s' must be an absolute path, not '%s'".formatted(name, value));
+      throw new IllegalArgumentException(
+          "'%s' must be an absolute path, not '%s'".formatted(name, value));
     }
   }
 

@@ -54,11 +54,7 @@ final class Metrics {
     Map<String, DiskMeter> meters = disks.meters();
     bytes(text, meters, "varve_disk_read_bytes_total", "Read by clients.", Request.READ);
     bytes(text, meters, "varve_disk_written_bytes_total", "Written by clients.", Request.WRITE);
-    head(
-        text,
-        "varve_disk_request_duration_seconds",
-        "histogram",
-        "Request latency.");
+    head(text, "varve_disk_request_duration_seconds", "histogram", "Request latency.");
     meters.forEach((disk, meter) -> {
       for (Request request : Request.values()) {
         String labels =

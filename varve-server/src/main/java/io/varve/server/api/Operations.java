@@ -58,7 +58,10 @@ final class Operations {
       long running = all.values().stream().filter(each -> each.outcome == null).count();
       if (running >= MOST_RUNNING) {
         return Reply.problem(
-            503, "busy", running + " operations are already running", "Wait until some have finished.");
+            503,
+            "busy",
+            running + " operations are already running",
+            "Wait until some have finished.");
       }
       all.values().stream()
           .filter(each -> each.outcome != null)

@@ -86,13 +86,16 @@ final class ServedVm implements RunningVm {
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     if (order.memory() != null) {
       throw new VmException(
-          "the VM's disks are served by varve serve, so QEMU cannot save its memory atomically with their snapshot",
-          "Omit --memory. Or let the VM open its files directly: shut it down, then varve detach DISK.");
+          "the VM's disks are served by varve serve, so QEMU cannot save its memory atomically with"
+              + " their snapshot",
+          "Omit --memory. Or let the VM open its files directly: shut it down, then varve detach"
+              + " DISK.");
     }
     if (order.quiesce()) {
       throw new VmException(
           "the VM is registered only by its disks, so Varve cannot reach its guest agent",
-          "Omit --quiesce. Or register its monitor: varve vm remove NAME, then varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET.");
+          "Omit --quiesce. Or register its monitor: varve vm remove NAME, then varve vm add NAME"
+              + " --libvirt DOMAIN, or --qmp SOCKET.");
     }
     List<String> leftOut =
         only.stream()
@@ -118,7 +121,8 @@ final class ServedVm implements RunningVm {
 
   @Override
   public void restartOn(List<NewLayer> layers) throws VmException {
-    throw new VmException("a client of the server has the disk open, and would not notice the change", CURE);
+    throw new VmException(
+        "a client of the server has the disk open, and would not notice the change", CURE);
   }
 
   @Override

@@ -157,7 +157,8 @@ public final class ExportPlaces {
           ProblemCode.BUSY,
           "a client would keep '%s', which is also served by: %s"
               .formatted(disk, String.join(", ", others)),
-          ("Shut its VM down. Or attach the other disks that must stay served, and run:" + " %s, then varve detach %s --force.")
+          ("Shut its VM down. Or attach the other disks that must stay served, and run:"
+                  + " %s, then varve detach %s --force.")
               .formatted(first, ShellWord.of(disk)));
     }
   }
@@ -208,7 +209,8 @@ public final class ExportPlaces {
           ProblemCode.DISK_NOT_FOUND,
           "'" + address + "' was not attached by that name",
           offers.has(address)
-              ? ("It is served as part of: %s. While no client has it open, a VM can still" + " open its file.")
+              ? ("It is served as part of: %s. While no client has it open, a VM can still"
+                      + " open its file.")
                   .formatted(String.join(", ", offers.wordsFor(address)))
               : "It is not served.");
     }

@@ -112,7 +112,8 @@ final class FormerClients {
     for (LostDisk each : asking) {
       if (!fits(each, disk.known(), disk.held().file())) {
         throw ExportRefusedException.because(
-            ("disk '%s' has changed since process %d was disconnected from it. Stop that" + " process, then start its VM again")
+            ("disk '%s' has changed since process %d was disconnected from it. Stop that"
+                    + " process, then start its VM again")
                 .formatted(disk.name(), each.process()));
       }
     }

@@ -77,7 +77,8 @@ final class UnflushedWrites implements Closeable {
     this.file = clients.file(key, LeftWrites.NOTES);
     if (clients.isOwed(key)) {
       throw new IOException(
-          "its unflushed writes from before the server crashed have not been replayed yet. Check the log of varve serve, and restart it");
+          "its unflushed writes from before the server crashed have not been replayed yet. Check"
+              + " the log of varve serve, and restart it");
     }
     clients.copies().delete(key);
     Files.deleteIfExists(clients.file(key, DiskHost.OWED));

@@ -60,7 +60,8 @@ class UpkeepIT {
     assertThat(left).exists();
     Cli.Result fixed = varve.run("doctor", "main", "--fix");
     assertThat(fixed.code()).isZero();
-    assertThat(fixed.out()).contains("no problems found, 1 repaired", "repaired: move it to set-aside");
+    assertThat(fixed.out())
+        .contains("no problems found, 1 repaired", "repaired: move it to set-aside");
     assertThat(left).doesNotExist();
     Files.writeString(left.resolveSibling("notes"), "mine");
     Cli.Result person = varve.run("doctor", "--fix", "--json");

@@ -55,7 +55,9 @@ class LibvirtCheckpointsIT {
     start(true);
     for (int mib = 1; mib <= 3; mib++) {
       write(mib);
-      daemon.virsh("checkpoint-create-as", VM, "c" + mib, "--diskspec", "vda,checkpoint=bitmap").ok();
+      daemon
+          .virsh("checkpoint-create-as", VM, "c" + mib, "--diskspec", "vda,checkpoint=bitmap")
+          .ok();
       varve.vms().snapshot(VM, "s" + mib, VmSnapshotSpec.PLAIN);
     }
     write(4);

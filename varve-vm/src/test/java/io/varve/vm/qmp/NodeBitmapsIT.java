@@ -60,7 +60,8 @@ class NodeBitmapsIT {
   private static List<String> bitmaps(Monitor tool) throws IOException {
     Answer top = top(tool);
     List<String> found = new ArrayList<>();
-    for (Answer bitmap : top.has("dirty-bitmaps") ? top.parts("dirty-bitmaps") : List.<Answer>of()) {
+    for (Answer bitmap :
+        top.has("dirty-bitmaps") ? top.parts("dirty-bitmaps") : List.<Answer>of()) {
       String kind = bitmap.flag("persistent") ? "persistent" : "volatile";
       found.add("%s %s %d KiB".formatted(bitmap.text("name"), kind, bitmap.number("count") >> 10));
     }

@@ -287,7 +287,8 @@ final class BooksTx implements CatalogTx {
   @Override
   public void insert(DeletedRow row) {
     besideLayer(row.layer())
-        .orElseThrow(() -> new CatalogConflictException("layer " + row.layer() + " no longer exists"))
+        .orElseThrow(
+            () -> new CatalogConflictException("layer " + row.layer() + " no longer exists"))
         .insert(row);
   }
 

@@ -92,7 +92,8 @@ final class PoolRows {
   /// @throws CatalogConflictException if there is no such pool any more
   CatalogTx change(UUID pool) {
     PoolRow row =
-        find(pool).orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists"));
+        find(pool)
+            .orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists"));
     PoolBook book = book(row);
     return book == null ? home() : change(book);
   }

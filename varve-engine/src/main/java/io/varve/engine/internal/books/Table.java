@@ -119,7 +119,8 @@ final class Table<R> {
   /// @param expected version that the caller has read
   void update(R row, @Nullable Long found, long expected) {
     if (found == null || found != expected) {
-      throw new CatalogConflictException(name + " " + idOf.apply(row) + " was modified concurrently");
+      throw new CatalogConflictException(
+          name + " " + idOf.apply(row) + " was modified concurrently");
     }
     put(row);
   }

@@ -26,7 +26,8 @@ import java.util.UUID;
 /// Compares what the catalog says of a pool with what the files say.
 final class CatalogDoctor {
   private static final String RESCAN =
-      "Restore the missing files, or rebuild the metadata from the remaining ones: varve pool rescan ";
+      "Restore the missing files, or rebuild the metadata from the remaining ones: varve pool"
+          + " rescan ";
 
   private final Context context;
   private final PoolSite site;

@@ -295,10 +295,7 @@ final class FoundDisks {
         active.stream().filter(l -> l.id().equals(newest.parent())).findFirst().orElse(null);
     if (newest.empty() && !isWritten(newest) && (beneath != null || isAnyWritten(active))) {
       layers.remove(newest.id());
-      scan.found(
-          newest.file(),
-          "it is an empty overlay of an incomplete snapshot",
-          "Delete it.");
+      scan.found(newest.file(), "it is an empty overlay of an incomplete snapshot", "Delete it.");
       return settleActive(without(own, newest));
     }
     for (FoundLayer old : active.subList(0, active.size() - 1)) {

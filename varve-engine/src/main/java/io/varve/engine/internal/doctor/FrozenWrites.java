@@ -31,7 +31,8 @@ final class FrozenWrites {
           Kind.FROZEN_WRITTEN,
           layer.file(),
           "it is " + words(layer, disk) + ", and " + writer(layer) + " writes to it",
-          "Shut that VM down: it was started with an outdated path. Start it with the file that 'varve disk path "
+          "Shut that VM down: it was started with an outdated path. Start it with the file that"
+              + " 'varve disk path "
               + disk
               + "' prints."
               + rescue(layer, disk));

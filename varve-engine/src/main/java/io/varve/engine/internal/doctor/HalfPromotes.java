@@ -56,7 +56,8 @@ final class HalfPromotes {
     if (clone != null && given > 0) {
       scan.found(
           clone.file(),
-          ("the promotion of clone '%s' was interrupted: disk '%s' still owned some of" + " the snapshots")
+          ("the promotion of clone '%s' was interrupted: disk '%s' still owned some of"
+                  + " the snapshots")
               .formatted(scan.diskName(clone), scan.diskName(disk)),
           "It is now complete.");
     }

@@ -103,8 +103,10 @@ final class LayerDoctor {
       ailments.report(
           Kind.STRAY_FILE,
           file,
-          "another program created it as an overlay of a layer, as 'virsh snapshot-create' does; it may contain a VM's newest data",
-          "Shut that VM down, convert the file to a standalone image, and import that: qemu-img convert -f qcow2 -O qcow2 "
+          "another program created it as an overlay of a layer, as 'virsh snapshot-create' does; it"
+              + " may contain a VM's newest data",
+          "Shut that VM down, convert the file to a standalone image, and import that: qemu-img"
+              + " convert -f qcow2 -O qcow2 "
               + ShellWord.of(file)
               + " NEW.qcow2. Then move it out of the pool.");
     } else {
@@ -147,7 +149,8 @@ final class LayerDoctor {
             file,
             "it has no Varve identity; another program created it",
             site.virtual()
-                ? "Move it out of the pool and import it. If it is backed by a layer of the pool, first convert it to a standalone image (qemu-img convert)."
+                ? "Move it out of the pool and import it. If it is backed by a layer of the pool,"
+                      + " first convert it to a standalone image (qemu-img convert)."
                 : "Restore the disk's own file, or register this one.");
         return null;
       }
@@ -158,7 +161,8 @@ final class LayerDoctor {
             Kind.WRONG_BASE,
             file,
             "its header names the backing file " + named + ", but its identity names " + parent,
-            "Another program rebased it. If its identity names the right backing file: qemu-img rebase -u -b '"
+            "Another program rebased it. If its identity names the right backing file: qemu-img"
+                + " rebase -u -b '"
                 + (parent == null ? "" : parent)
                 + "' -F qcow2 '"
                 + file

@@ -30,7 +30,8 @@ final class LeftSnapshots {
             DoctorReport.Kind.LEFT_SNAPSHOT,
             null,
             "a command took snapshot '" + name + "' to read the disk, and did not delete it",
-            "A killed export also leaves a hidden file '.NAME.*.new' next to its target. Delete that, and the snapshot: varve snapshot delete "
+            "A killed export also leaves a hidden file '.NAME.*.new' next to its target. Delete"
+                + " that, and the snapshot: varve snapshot delete "
                 + name
                 + ".");
       } else if (AutomaticNames.isForJob(row.name()) && !context.read(tx -> hasJob(tx, row))) {

@@ -72,7 +72,9 @@ public final class Rescan {
         return new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
             folder + " is pool '" + pool.name() + "', on external storage",
-            "Give the pool's name instead of its directory: varve pool rescan " + pool.name() + ".");
+            "Give the pool's name instead of its directory: varve pool rescan "
+                + pool.name()
+                + ".");
       }
     }
     String name = String.valueOf(folder.getFileName());

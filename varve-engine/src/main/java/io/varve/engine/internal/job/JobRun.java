@@ -148,7 +148,8 @@ public final class JobRun {
     row =
         context.read(tx -> {
           JobRow now =
-              tx.job(row.id()).orElseThrow(() -> new JobStoppedException("the job no longer exists"));
+              tx.job(row.id())
+                  .orElseThrow(() -> new JobStoppedException("the job no longer exists"));
           tx.update(now.withArgs(text).withProgress(total, done));
           return tx.job(row.id()).orElseThrow();
         });

@@ -157,7 +157,10 @@ public final class JobRunner {
     JobRun run = new JobRun(context, journal, waiting, site, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
-      return end(run, JobState.FAILED, "this version of Varve does not support jobs of kind " + row.kind());
+      return end(
+          run,
+          JobState.FAILED,
+          "this version of Varve does not support jobs of kind " + row.kind());
     }
     try {
       site.requirePresent();
@@ -287,7 +290,8 @@ public final class JobRunner {
           row.id(),
           now ->
               now.state() == JobState.RUNNING
-                  ? now.withState(JobState.WAITING, "it yielded to another operation on the same disk")
+                  ? now.withState(
+                      JobState.WAITING, "it yielded to another operation on the same disk")
                   : now);
     }
     return !running.isEmpty();

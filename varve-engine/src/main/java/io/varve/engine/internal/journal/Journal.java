@@ -215,7 +215,8 @@ public final class Journal {
     return new BusyException(
         ProblemCode.BUSY,
         row.verb(),
-        ("The next operation on it completes it or rolls it back, as does varve doctor" + " %s --fix.")
+        ("The next operation on it completes it or rolls it back, as does varve doctor"
+                + " %s --fix.")
             .formatted(site.row().name()));
   }
 
@@ -280,7 +281,8 @@ public final class Journal {
     if (verb == null) {
       throw new StoreException(
           ProblemCode.CATALOG,
-          "the journal contains an operation that this version of Varve does not support: " + row.verb(),
+          "the journal contains an operation that this version of Varve does not support: "
+              + row.verb(),
           "Use the newer version that wrote it.");
     }
     try {

@@ -94,8 +94,8 @@ public final class Compaction {
           site.requirePresent();
           plan(site, Mode.POLICY);
         } catch (IOException | VarveException e) {
-// Other pools and jobs continue, and the next run retries.
-context.warn("pool %s was not compacted".formatted(row.name()), e);
+          // Other pools and jobs continue, and the next run retries.
+          context.warn("pool %s was not compacted".formatted(row.name()), e);
         }
       }
     }

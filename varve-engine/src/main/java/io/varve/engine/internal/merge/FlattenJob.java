@@ -274,7 +274,7 @@ public final class FlattenJob implements JobKind {
         collect(job, disk.family());
       }
     } catch (ImageInUseException | BusyException e) {
-context.warn("the space of retired layers is reclaimed later", e);
+      context.warn("the space of retired layers is reclaimed later", e);
     }
     UUID snapshot = job.args().idOrNull(TAKEN);
     if (snapshot != null) {

@@ -74,7 +74,8 @@ public record FlattenPlan(Run run, Set<UUID> branch) {
       if (torn) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            ("%s is on another branch of the layers that disk '%s' reads, and cannot be" + " flattened with it")
+            ("%s is on another branch of the layers that disk '%s' reads, and cannot be"
+                    + " flattened with it")
                 .formatted(shown(family, row), disk.name()),
             "Delete it first, or create a full clone of the disk.");
       }

@@ -191,7 +191,8 @@ public final class MergeJob implements JobKind {
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(top))) {
       if (layer.info().snapshots() > 0) {
         throw JobWaitException.blocked(
-            ("%s is backed by it and contains compute snapshots that depend on it: delete" + " them, or delete the snapshot stored in that file")
+            ("%s is backed by it and contains compute snapshots that depend on it: delete"
+                    + " them, or delete the snapshot stored in that file")
                 .formatted(site.file(top)));
       }
     }

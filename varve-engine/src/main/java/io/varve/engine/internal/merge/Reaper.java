@@ -47,7 +47,8 @@ public final class Reaper {
   private static final String NOT_MARKED =
       "a file could not be marked as deleted because another program has it open";
   private static final String SPARED =
-      "some files that the metadata lists as deleted contain other snapshots or disks, and are kept: varve pool rescan ";
+      "some files that the metadata lists as deleted contain other snapshots or disks, and are"
+          + " kept: varve pool rescan ";
 
   private final Context context;
   private final RemoveLayer remove;

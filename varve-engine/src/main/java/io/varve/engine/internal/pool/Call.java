@@ -122,7 +122,9 @@ public final class Call {
   /// What to tell of a disk or a VM on which a verb is not finished; null for any other.
   public static @Nullable String unfinished(Object subject) {
     VarveException why = now().unfinished.get(subject);
-    return why == null ? null : "an interrupted operation has not been completed yet: " + why.reason();
+    return why == null
+        ? null
+        : "an interrupted operation has not been completed yet: " + why.reason();
   }
 
   /// What finishes that verb; null where nobody can tell.

@@ -397,9 +397,7 @@ public final class LayerFiles {
               + parent
               + ", but its backing file is "
               + (base == null ? "none" : base.name() + ", which is a different layer"),
-          "Restore the right file. To recover what does not depend on it: "
-              + rescan(layer)
-              + ".");
+          "Restore the right file. To recover what does not depend on it: " + rescan(layer) + ".");
     }
   }
 

@@ -45,7 +45,9 @@ public final class OtherState {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
           why(site.file(row)),
-          "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+          "First rebuild the metadata from the files: varve pool rescan "
+              + site.row().name()
+              + ".");
     }
   }
 

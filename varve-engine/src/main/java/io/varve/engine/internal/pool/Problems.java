@@ -59,15 +59,13 @@ public final class Problems {
           new CancelledException(ProblemCode.CANCELLED, "cancelled on request", "", e);
       case CatalogConflictException _ ->
           new BusyException(
-              ProblemCode.CONFLICT,
-              message,
-              "Another process changed it first. Try again.",
-              e);
+              ProblemCode.CONFLICT, message, "Another process changed it first. Try again.", e);
       case CatalogException _ ->
           new StoreException(
               ProblemCode.CATALOG,
               message,
-              "Check the home directory (--home) and its free space. The files of the pools are not affected, and a rescan rebuilds the catalog from them.",
+              "Check the home directory (--home) and its free space. The files of the pools are not"
+                  + " affected, and a rescan rebuilds the catalog from them.",
               e);
       case IOException io -> ofIo(io, message);
       default -> internal(e);
@@ -142,13 +140,17 @@ public final class Problems {
           new DamagedException(
               ProblemCode.WRONG_FORMAT,
               message,
-              "Specify the image's actual format. If it is a layer of a pool, restore it from a backup.",
+              "Specify the image's actual format. If it is a layer of a pool, restore it from a"
+                  + " backup.",
               e);
       case UnsupportedImageException _ ->
           new RefusedException(ProblemCode.UNSUPPORTED_IMAGE, message, "", e);
       case ReadOnlyImageException _ ->
           new RefusedException(
-              ProblemCode.FROZEN, message, "Write to a disk or a clone; snapshots are read-only.", e);
+              ProblemCode.FROZEN,
+              message,
+              "Write to a disk or a clone; snapshots are read-only.",
+              e);
       default ->
           message.contains("Read-only file system") || message.contains("EROFS")
               ? readOnly(e, message)
@@ -166,7 +168,8 @@ public final class Problems {
       return "Use a file system that supports larger files, such as ext4 or XFS.";
     }
     return message.contains("(EIO)")
-        ? "The storage failed. Check the kernel log (dmesg), and copy what is still readable to other storage."
+        ? "The storage failed. Check the kernel log (dmesg), and copy what is still readable to"
+              + " other storage."
         : "";
   }
 

@@ -89,9 +89,7 @@ public record Room(Path folder, long free, long kept) {
             words(needed),
             folder,
             words(free),
-            kept == 0
-                ? ""
-                : ", of which %s are reserved".formatted(words(Math.min(free, kept))));
+            kept == 0 ? "" : ", of which %s are reserved".formatted(words(Math.min(free, kept))));
   }
 
   /// Ends with no full stop where it becomes part of a message.
@@ -100,9 +98,7 @@ public record Room(Path folder, long free, long kept) {
         "Free some space there; 'varve pool collect "
             + PoolFile.nameAround(folder)
             + " --now' also frees deleted snapshots that are still recoverable.";
-    return needed <= free
-        ? more + " Set VARVE_RESERVE=0 to use the reserve."
-        : more;
+    return needed <= free ? more + " Set VARVE_RESERVE=0 to use the reserve." : more;
   }
 
   private static @Nullable Path rootOf(Path folder) {

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
-import io.varve.image.ImageException;
-import java.util.regex.Matcher;
-import java.nio.file.NoSuchFileException;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.model.NodeRole;
-import io.varve.image.BackingReference;
-import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.ImageException;
 import io.varve.image.qcow2.format.HeaderArea;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileAccess;
@@ -20,6 +16,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
@@ -30,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /// Files in a pool's folder that the catalog has no row of, and the layers that they name as their
@@ -104,7 +102,8 @@ public final class UnknownReaders {
         throw new BusyException(
             ProblemCode.CONFLICT,
             other + " is an overlay of " + file + ", and may contain the newest data of its VM",
-            "Commit it (virsh blockcommit, qemu-img commit), delete it, or make it standalone: qemu-img rebase -b '' "
+            "Commit it (virsh blockcommit, qemu-img commit), delete it, or make it standalone:"
+                + " qemu-img rebase -b '' "
                 + ShellWord.of(other));
       }
     }
@@ -136,7 +135,8 @@ public final class UnknownReaders {
       while (name.find()) {
         readers.putIfAbsent(name.group(), file);
       }
-      LayerFiles.identity(file).ifPresent(own -> identities.put(file.getFileName().toString(), own));
+      LayerFiles.identity(file)
+          .ifPresent(own -> identities.put(file.getFileName().toString(), own));
     } catch (NoSuchFileException | ImageException _) {
       // It was deleted meanwhile, or it is not a Varve layer and so has no identity.
     }
@@ -228,7 +228,8 @@ public final class UnknownReaders {
     Path file = site.file(name);
     return file.equals(readers.get(name))
         ? OtherState.why(file)
-        : "%s is backed by %s, but the pool's metadata does not list it".formatted(readers.get(name), name);
+        : "%s is backed by %s, but the pool's metadata does not list it"
+            .formatted(readers.get(name), name);
   }
 
   public String cure(UUID layer) {

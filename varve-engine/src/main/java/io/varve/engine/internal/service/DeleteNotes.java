@@ -43,7 +43,9 @@ final class DeleteNotes {
     } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
       String note =
           ServerUse.writes(site.file(row))
-              ? "varve serve is writing to %s: the disk continues in a new layer, and the merged layer remains as its backing file. The figures exclude writes that the client has not flushed"
+              ? "varve serve is writing to %s: the disk continues in a new layer, and the merged"
+                    + " layer remains as its backing file. The figures exclude writes that the"
+                    + " client has not flushed"
               : "the merge waits for the program that has %s open, such as a VM";
       notes.add(note.formatted(shown));
     }

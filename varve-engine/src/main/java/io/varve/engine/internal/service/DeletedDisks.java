@@ -123,7 +123,8 @@ final class DeletedDisks {
           "'"
               + found.address()
               + "' is on external storage, where a deleted disk cannot be recovered",
-          "Keep its image instead (varve disk unregister), or delete it permanently (--grace none).");
+          "Keep its image instead (varve disk unregister), or delete it permanently (--grace"
+              + " none).");
     }
   }
 

@@ -99,8 +99,10 @@ final class DiskMoments {
           Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
         }
       } catch (IOException | VarveException e) {
-// The data that was read is valid, so the operation succeeds.
-parts.context().warn("the temporary snapshot of %s was not deleted".formatted(disk.address()), e);
+        // The data that was read is valid, so the operation succeeds.
+        parts
+            .context()
+            .warn("the temporary snapshot of %s was not deleted".formatted(disk.address()), e);
       }
     }
 

@@ -107,7 +107,7 @@ public final class SnapshotViews {
       size = said.size();
       space = said.space();
     } catch (IOException e) {
-context.warn("snapshot %s@%s cannot be read".formatted(found.address(), row.name()), e);
+      context.warn("snapshot %s@%s cannot be read".formatted(found.address(), row.name()), e);
       size = -1;
     }
     List<String> clones =
@@ -176,7 +176,7 @@ context.warn("snapshot %s@%s cannot be read".formatted(found.address(), row.name
                 FileFacts.space(layer, inside.get(i))));
       }
     } catch (IOException e) {
-context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
+      context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
       return List.of();
     }
     return views;

@@ -157,7 +157,7 @@ public final class TreeViews {
         added.add(computeNode(found, rows, rows.get(i), active, file, space));
       }
     } catch (IOException e) {
-context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
+      context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
       return;
     }
     nodes.addAll(nodes.size() - (isLast(nodes, active) ? 1 : 0), parentsFirst(added));

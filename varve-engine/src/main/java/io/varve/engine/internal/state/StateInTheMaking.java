@@ -74,8 +74,7 @@ public final class StateInTheMaking {
       }
       folder.seal(record.sealed(reached, kept));
     } catch (IOException e) {
-      troubles.add(
-          "Only the disks of this snapshot were saved: %s.".formatted(e.getMessage()));
+      troubles.add("Only the disks of this snapshot were saved: %s.".formatted(e.getMessage()));
     }
   }
 

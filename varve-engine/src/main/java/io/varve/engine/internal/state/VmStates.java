@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.state;
 
-import java.nio.file.Path;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
@@ -10,6 +9,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.UnknownReaders;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -45,8 +45,12 @@ public final class VmStates {
     for (StateFolder folder : folders()) {
       states.addAll(folder.all());
       for (Path unreadable : folder.unreadable()) {
-        String warning = "the VM state in " + unreadable + " cannot be read; a revert to its snapshot restores only the disks, without memory, UEFI variables or TPM state";
-context.config().progress().warning(warning);
+        String warning =
+            "the VM state in "
+                + unreadable
+                + " cannot be read; a revert to its snapshot restores only the disks, without"
+                + " memory, UEFI variables or TPM state";
+        context.config().progress().warning(warning);
       }
     }
     return states;

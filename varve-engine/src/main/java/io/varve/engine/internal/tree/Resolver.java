@@ -39,7 +39,8 @@ public final class Resolver {
     return new NotFoundException(
         ProblemCode.POOL_NOT_FOUND,
         "there is no pool '" + name + "'",
-        "List the pools: varve pool list. To add an existing pool directory: varve pool rescan FOLDER.");
+        "List the pools: varve pool list. To add an existing pool directory: varve pool rescan"
+            + " FOLDER.");
   }
 
   /// A short name means the original where the others of that name are copies of it.
@@ -98,7 +99,8 @@ public final class Resolver {
     return new NotFoundException(
         ProblemCode.DISK_NOT_FOUND,
         "there is no disk '" + address.diskOnly() + "'",
-        "List the disks: varve disk list (--deleted shows recoverable ones). If its files are in a pool: varve pool rescan POOL.");
+        "List the disks: varve disk list (--deleted shows recoverable ones). If its files are in a"
+            + " pool: varve pool rescan POOL.");
   }
 
   public static NotFoundException noSnapshot(DiskAddress address) {

@@ -98,7 +98,8 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
         changed.punches
             ? List.of()
             : List.of(
-                "the storage cannot punch holes, so the freed clusters stay in the image for reuse");
+                "the storage cannot punch holes, so the freed clusters stay in the image for"
+                    + " reuse");
     long punched = changed.freed.punchedBytes();
     return new DeleteOutcome(
         How.FREED_IN_FILE,

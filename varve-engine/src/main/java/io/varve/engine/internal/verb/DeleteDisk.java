@@ -112,7 +112,9 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
         throw new DamagedException(
             ProblemCode.FROZEN,
             file + " is frozen, but the metadata lists it as an active layer",
-            "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+            "First rebuild the metadata from the files: varve pool rescan "
+                + site.row().name()
+                + ".");
       }
     } catch (WrongFormatException e) {
       throw new DamagedException(

@@ -148,16 +148,19 @@ public final class Intake {
               "If you trust it, add --format %s; the files that it refers to are then read."
                   .formatted(format);
           case BackingChainException _ ->
-              "Shut the VM down, copy all of its files into one directory, and import the same file again.";
+              "Shut the VM down, copy all of its files into one directory, and import the same file"
+                  + " again.";
           case UnsupportedImageException _ when reason.contains("replayed") ->
-              "Shut its VM down. Then replay the log, which modifies the file: qemu-img check -r all "
+              "Shut its VM down. Then replay the log, which modifies the file: qemu-img check -r"
+                  + " all "
                   + ShellWord.of(image);
           case UnsupportedImageException _ ->
               "Export it from the program that created it as a plain VMDK, VHD, VHDX or VDI.";
           default -> PART_OF_VMDK.matcher(image.toString()).matches() ? ofPart(image) : COPY_AGAIN;
         };
     // What the library advises is for programs that cannot name a command.
-    String plain = reason.replaceFirst("; (merge it|restore it, or name|state it|convert to).*", "");
+    String plain =
+        reason.replaceFirst("; (merge it|restore it, or name|state it|convert to).*", "");
     return cure == null
         ? Problems.of(why)
         : new RefusedException(ProblemCode.IMPORT_REFUSED, plain, cure, why);
@@ -165,7 +168,8 @@ public final class Intake {
 
   private static String ofPart(Path image) {
     String whole = PART_OF_VMDK.matcher(image.toString()).replaceFirst("$1.vmdk");
-    return "It is one part of a VMDK. Copy the VM's other files to the same directory, and import the descriptor: varve disk import POOL/NAME "
+    return "It is one part of a VMDK. Copy the VM's other files to the same directory, and import"
+               + " the descriptor: varve disk import POOL/NAME "
         + ShellWord.of(whole);
   }
 

@@ -67,7 +67,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open) {
           .progress()
           .warning(
               ("libvirt counts more than %d layers of %s: unless patched, this version stops VM"
-                   + " '%s' when its daemon restarts. See varve doctor")
+                      + " '%s' when its daemon restarts. See varve doctor")
                   .formatted(safe, found.address(), runner.name()));
     }
   }

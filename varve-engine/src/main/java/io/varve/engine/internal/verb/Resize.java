@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
-import io.varve.image.qcow2.bitmap.BitmapState;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
@@ -18,6 +17,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.bitmap.BitmapState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -246,7 +246,8 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
         "Delete them if you no longer need them: varve snapshot delete %s@NAME".formatted(address);
     return info.backing().isEmpty()
         ? delete
-            + ". Or import the image as another disk, which converts them to storage snapshots, while"
+            + ". Or import the image as another disk, which converts them to storage snapshots,"
+            + " while"
             + " its VM is off: varve disk import POOL/NEW-NAME \"$(varve disk path %s)\"."
                 .formatted(address)
         : delete + ".";

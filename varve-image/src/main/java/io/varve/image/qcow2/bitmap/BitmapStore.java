@@ -346,7 +346,8 @@ public final class BitmapStore {
   /// @param topFirst may include this store; the others must not change during the call
   /// @param shared true if a QEMU may have the image open read-only. It reads the directory again
   ///   for each query, at the offset and with the length that it first saw. The directory then
-  ///   stays in place and only grows, and stale bitmaps become inconsistent instead of being removed
+  ///   stays in place and only grows, and stale bitmaps become inconsistent instead of being
+  ///   removed
   public synchronized void inherit(List<BitmapStore> topFirst, boolean shared) throws IOException {
     directoryPinned |= shared;
     BitmapUnion union = new BitmapUnion(this, topFirst);
@@ -470,7 +471,8 @@ public final class BitmapStore {
       return;
     }
     parts.prepare();
-    BitmapWriter writer = new BitmapWriter(parts, directoryPinned && removed.isEmpty() ? extension : null);
+    BitmapWriter writer =
+        new BitmapWriter(parts, directoryPinned && removed.isEmpty() ? extension : null);
     BitmapsExtension next;
     try {
       next = writer.write(bitmaps);
