@@ -120,7 +120,9 @@ final class HostTour {
   }
 
   private void server() throws IOException {
-    host.serve("small");
+    // libvirt's QEMU must be allowed to connect, or `attach --vm` has reason to refuse.
+    String group = Files.getAttribute(libvirt.images(), "posix:group").toString();
+    host.serve("small", "--group", group);
     run("serve --listen " + folder.resolve("second"));
     run("attach main/extra");
     run("attach main/data@two");
