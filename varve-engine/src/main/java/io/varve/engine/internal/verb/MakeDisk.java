@@ -87,10 +87,10 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
       throw new RefusedException(
           ProblemCode.FILE_EXISTS,
           "this would overwrite the content of the block device " + site.root(),
-          "To create an empty disk on it: varve disk create %1$s SIZE --format-device; or write an"
-              + " image to it (qemu-img convert -O qcow2 IMAGE %2$s), and register that:"
-              + " varve disk register %1$s %2$s."
-                  .formatted(site.row().name() + "/" + name, ShellWord.of(site.root())));
+          ("To create an empty disk on it: varve disk create %1$s SIZE --format-device; or write an"
+                  + " image to it (qemu-img convert -O qcow2 IMAGE %2$s), and register that:"
+                  + " varve disk register %1$s %2$s.")
+              .formatted(site.row().name() + "/" + name, ShellWord.of(site.root())));
     }
     String file =
         site.virtual()
