@@ -229,8 +229,10 @@ class LibvirtInventoryIT {
     Path socket = bed.folder.resolve("nbd");
     String network =
         "<disk type='network'><source protocol='nbd'><host transport='unix'"
-            + " socket='%s'/></source><target dev='vdb'/></disk>";
-    define("web", bed.diskXml("web", "vda") + network.formatted(socket));
+            + " socket='"
+            + socket
+            + "'/></source><target dev='vdb'/></disk>";
+    define("web", bed.diskXml("web", "vda") + network);
     // It exits when its only client disconnects.
     ToolRun.of(
             List.of(
