@@ -49,7 +49,7 @@ abstract class DiskOrder {
   void undo(VmException why) {}
 
   /// One for each disk, as QEMU's `transaction` takes them.
-  abstract List<Map<String, ?>> actions() throws VmException;
+  abstract List<Map<String, ?>> actions();
 
   /// How long the answer is waited for.
   Duration longest() {

@@ -98,7 +98,7 @@ final class ImageSnapshots implements InsideSnapshots, Closeable {
     ImageOrder order = new ImageOrder(monitor, disks, name);
     Preconditions.requireNoBlockJob(monitor);
     // QEMU cannot revert an image that has dirty bitmaps, and finds out after the first disk.
-    new NodeBitmaps(monitor).remove(order.nodes());
+    NodeBitmaps.of(monitor).remove(order.nodes());
     ImageJob.LOAD.dismiss(monitor);
     Standstill still = new Standstill(monitor);
     boolean runs = still.mark();

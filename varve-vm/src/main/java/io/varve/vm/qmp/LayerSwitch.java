@@ -3,6 +3,7 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,7 @@ final class LayerSwitch extends DiskOrder {
   private final NewNodes opened;
   private final List<DiskSettings> settings = new ArrayList<>();
   private final List<String> overlays = new ArrayList<>();
+  private final List<Map<String, ?>> bitmapCopies = new ArrayList<>();
 
   /// @throws VmException if the VM's disks are not those that the layers are for
   LayerSwitch(Monitor monitor, List<NewLayer> layers, BlockNodes nodes) throws VmException {
@@ -32,8 +34,11 @@ final class LayerSwitch extends DiskOrder {
 
   @Override
   void prepare() throws VmException {
+    List<Path> images = layers.stream().map(layer -> layer.disk().file()).toList();
+    NodeBitmaps bitmaps = NodeBitmaps.beforeSnapshot(monitor(), images);
     for (int i = 0; i < layers.size(); i++) {
       overlays.add(opened.overlay(settings.get(i), layers.get(i)));
+      bitmapCopies.addAll(bitmaps.copy(devices().get(i).top().name(), overlays.get(i)));
     }
   }
 
@@ -44,15 +49,14 @@ final class LayerSwitch extends DiskOrder {
   }
 
   @Override
-  List<Map<String, ?>> actions() throws VmException {
-    NodeBitmaps bitmaps = new NodeBitmaps(monitor());
+  List<Map<String, ?>> actions() {
     List<Map<String, ?>> actions = new ArrayList<>();
     for (int i = 0; i < layers.size(); i++) {
       Map<String, ?> which =
           Json.object("node", devices().get(i).top().name(), "overlay", overlays.get(i));
       actions.add(Json.object("type", "blockdev-snapshot", "data", which));
-      actions.addAll(bitmaps.copy(devices().get(i).top().name(), overlays.get(i)));
     }
+    actions.addAll(bitmapCopies);
     return actions;
   }
 }

@@ -2,6 +2,14 @@
 package io.varve.vm.qmp;
 
 import io.varve.engine.vm.VmException;
+import io.varve.image.BackingReference;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -9,16 +17,62 @@ import java.util.Map;
 
 /// The dirty bitmaps that backup tools keep on the block nodes of a running QEMU.
 final class NodeBitmaps {
-  private final Monitor monitor;
-  private final Map<String, List<Answer>> byNode = new HashMap<>();
+  /// Up to this many backing files, the query delays the guest's I/O by milliseconds.
+  private static final int SHORT_CHAIN = 16;
 
-  NodeBitmaps(Monitor monitor) throws VmException {
+  private final Monitor monitor;
+  private final Map<String, List<Answer>> byNode;
+
+  private NodeBitmaps(Monitor monitor, Map<String, List<Answer>> byNode) {
     this.monitor = monitor;
+    this.byNode = byNode;
+  }
+
+  static NodeBitmaps of(Monitor monitor) throws VmException {
+    Map<String, List<Answer>> byNode = new HashMap<>();
     for (Answer node : monitor.ask("query-named-block-nodes", "flat", true).parts("return")) {
       if (node.has("dirty-bitmaps")) {
         byNode.put(node.text("node-name"), node.parts("dirty-bitmaps"));
       }
     }
+    return new NodeBitmaps(monitor, byNode);
+  }
+
+  /// As [#of], for a snapshot. On a long chain the query stalls the guest for seconds
+  /// ([ShortLook]), so it is made only if the image files show that the VM uses bitmaps. QEMU
+  /// stores persistent bitmaps when it freezes a layer, so only a VM's first one can be missed.
+  /// That one ends with the snapshot, and the next backup is a full one.
+  static NodeBitmaps beforeSnapshot(Monitor monitor, List<Path> images) throws VmException {
+    boolean query = true;
+    for (Answer device : monitor.ask("query-blockstats").parts("return")) {
+      query &= device.nodesIn("backing").size() <= SHORT_CHAIN;
+    }
+    for (Path image : images) {
+      query = query || hasStoredBitmaps(image);
+    }
+    return query ? of(monitor) : new NodeBitmaps(monitor, Map.of());
+  }
+
+  /// True if the image or its backing file has bitmaps.
+  private static boolean hasStoredBitmaps(Path image) {
+    try (Qcow2Layer top = open(image)) {
+      BackingReference backing = top.backing().orElse(null);
+      if (backing == null || !top.bitmaps().list().isEmpty()) {
+        return !top.bitmaps().list().isEmpty();
+      }
+      try (Qcow2Layer below = open(image.resolveSibling(backing.name()))) {
+        return !below.bitmaps().list().isEmpty();
+      }
+    } catch (IOException _) {
+      // In doubt, QEMU is asked.
+      return true;
+    }
+  }
+
+  private static Qcow2Layer open(Path image) throws IOException {
+    return Qcow2Layer.open(
+        FileStorage.open(image, FileAccess.READ_ONLY, LockMode.FORCE_SHARE),
+        Qcow2Options.readOnly());
   }
 
   /// Returns the transaction actions that copy a node's bitmaps to its new overlay. They must

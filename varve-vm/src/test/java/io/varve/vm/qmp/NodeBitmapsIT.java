@@ -38,6 +38,11 @@ class NodeBitmapsIT {
       assertThat(bitmaps(tool))
           .containsExactlyInAnyOrder("stored persistent 192 KiB", "transient volatile 128 KiB");
 
+      for (int i = 0; i < 20; i++) {
+        vm.switchTo(layers.over(vm), SwitchOrder.PLAIN);
+      }
+      assertThat(bitmaps(tool)).as("on a long chain").contains("stored persistent 192 KiB");
+
       vm.inside().takeWithMemory(vm.disks(), "one");
       assertThat(vm.inside().load(vm.disks(), "one").troubles()).isEmpty();
       assertThat(bitmaps(tool)).isEmpty();
