@@ -195,7 +195,7 @@ final class AdoptIT {
     refused(spec(onRaw), "of format raw");
     Path far = Files.createDirectories(root.resolve("far")).resolve("far.qcow2");
     overlay(far, own.resolve("base.qcow2").toString());
-    refused(spec(far), "different folder");
+    refused(spec(far), "different directory");
     Files.createLink(own.resolve("second-name"), own.resolve("web.snap2"));
     refused(spec(), "hard links");
     Files.delete(own.resolve("second-name"));

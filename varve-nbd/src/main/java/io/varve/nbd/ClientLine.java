@@ -81,7 +81,7 @@ final class ClientLine implements Closeable {
     long at = in.bytes().getLong() - offset;
     long part = hole ? Integer.toUnsignedLong(in.bytes().getInt()) : header.length() - Long.BYTES;
     if (at < 0 || part <= 0 || part > length - (long) filled || at > length - part) {
-      throw new ProtocolException(server + ": a chunk holds data that nobody asked for");
+      throw new ProtocolException(server + ": a chunk contains data that was not requested");
     }
     int from = start + (int) at;
     if (hole) {
@@ -202,7 +202,7 @@ final class ClientLine implements Closeable {
     in.require(length, () -> {});
     header.decode(in.bytes());
     if (header.cookie() != cookie || header.length() < 0) {
-      throw new ProtocolException(server + ": a reply to what nobody asked");
+      throw new ProtocolException(server + ": a reply to an unknown request");
     }
     if (header.simple()) {
       error = header.error();

@@ -50,7 +50,7 @@ final class Haggle implements Closeable {
         String host = options.tlsHost() == null ? address.host() : options.tlsHost();
         startTls(tls, host);
       } else if (address.tls()) {
-        throw new IOException(server + ": TLS needs certificates: name their folder");
+        throw new IOException(server + ": TLS requires a directory with certificates");
       }
       if (fixed) {
         extended = accepted(Option.EXTENDED_HEADERS);
@@ -118,7 +118,7 @@ final class Haggle implements Closeable {
     type = bytes.getInt();
     int length = bytes.getInt();
     if (!sound || length < 0 || length > LONGEST_REPLY) {
-      throw new ProtocolException(server + ": a reply of the server makes no sense");
+      throw new ProtocolException(server + ": invalid reply from the server");
     }
     in.require(length, () -> {});
     bytes = in.bytes();
@@ -132,7 +132,7 @@ final class Haggle implements Closeable {
     return switch (type) {
       case OptionReply.UNKNOWN -> ExportRefusedException.unknown(server, text);
       case OptionReply.TLS_REQUIRED ->
-          new IOException(server + ": the server wants TLS: name a folder with certificates");
+          new IOException(server + ": the server requires TLS: give a directory with certificates");
       default -> new IOException(server + ": refused " + Option.name(option) + reason);
     };
   }
@@ -155,7 +155,7 @@ final class Haggle implements Closeable {
       }
       int length = data.remaining() < Integer.BYTES ? -1 : data.getInt();
       if (length < 0 || length > data.remaining()) {
-        throw new ProtocolException(server + ": a name in the server's list makes no sense");
+        throw new ProtocolException(server + ": invalid name in the server's export list");
       }
       ByteBuffer name = data.slice(data.position(), length);
       data.position(data.position() + length);
@@ -274,7 +274,7 @@ final class Haggle implements Closeable {
 
     ExportDetails details(String export, List<String> contexts) throws IOException {
       if (size < 0 || (flags & ExportFlag.HAS_FLAGS) == 0) {
-        throw new ProtocolException(server + ": the server does not tell the size of the disk");
+        throw new ProtocolException(server + ": the server did not report the size of the disk");
       }
       return new ExportDetails(
           export, description, size, flags, blocks, longest, structured, extended, contexts);

@@ -187,7 +187,7 @@ public final class NbdClient implements Storage {
     if (!can(ExportFlag.RESIZE)) {
       throw new NbdErrorException(
           ErrorNumber.ENOTSUP,
-          name + ": the server offers no resize; change the size where the disk lies");
+          name + ": the server does not support resizing; resize the disk on the server");
     }
     resizing.lock();
     try {

@@ -125,7 +125,8 @@ class ResizeTest {
     try (NbdClient client = client(ClientOptions.readWrite());
         RawPeer peer = RawPeer.withDisk(socket, "disk")) {
       assertThat(client.resizable()).isFalse();
-      assertThatThrownBy(() -> client.resize(2 * MIB)).hasMessageContaining("offers no resize");
+      assertThatThrownBy(() -> client.resize(2 * MIB))
+          .hasMessageContaining("does not support resizing");
       assertThat(peer.error(Command.RESIZE, 0, 2 * MIB, 0)).isEqualTo(ErrorNumber.EINVAL);
     }
   }

@@ -81,11 +81,11 @@ class AwaitedDiskIT {
     }
     Thread.sleep(LATER_MILLIS);
 
-    isRefused(() -> bed.read("a", 7 << 20), "was killed");
-    isRefused(() -> bed.verbs.clones().full(at("a"), "copy", null), "was killed");
+    isRefused(() -> bed.read("a", 7 << 20), "crashed");
+    isRefused(() -> bed.verbs.clones().full(at("a"), "copy", null), "crashed");
     isRefused(
         () -> bed.verbs.data().write(at("a"), 0, new ByteArrayInputStream(new byte[1]), 1),
-        "was killed");
+        "crashed");
     assertThat(bed.verbs.upkeep().doctor("p", new DoctorSpec(true, true)).ailments())
         .extracting(DoctorReport.Ailment::kind)
         .containsExactly(DoctorReport.Kind.AWAITS_SERVER);
@@ -132,7 +132,7 @@ class AwaitedDiskIT {
         };
 
     try (Varve other = bed.engine(kills)) {
-      assertThat(other.jobs().run(job).reason()).contains("was killed");
+      assertThat(other.jobs().run(job).reason()).contains("crashed");
     }
 
     requirePutBack(List.of("c"));
@@ -169,7 +169,7 @@ class AwaitedDiskIT {
     Thread.sleep(LATER_MILLIS);
 
     try (DiskServer _ = bed.serving()) {
-      isRefused(() -> snapshot(bed.verbs, "a"), "could not put back");
+      isRefused(() -> snapshot(bed.verbs, "a"), "could not replay");
       assertThat(ToolRun.of(List.of("qemu-io", "-f", "raw", bed.uri("p/a"))).exit()).isNotZero();
     }
     Files.delete(inTheWay.resolve("file"));
@@ -203,7 +203,7 @@ class AwaitedDiskIT {
     }
     Thread.sleep(LATER_MILLIS);
 
-    isRefused(() -> snapshot(bed.verbs, "a"), "was killed");
+    isRefused(() -> snapshot(bed.verbs, "a"), "crashed");
 
     assertThat(killNextServersAtEachStep()).isGreaterThan(3);
     requirePutBack(clones);

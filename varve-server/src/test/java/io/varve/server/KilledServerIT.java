@@ -117,7 +117,7 @@ class KilledServerIT {
         assertThatThrownBy(
                 () -> bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO))
             .isInstanceOf(BusyException.class)
-            .hasMessageContaining("a VM waits for it");
+            .hasMessageContaining("a VM is waiting");
         assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@old"), null))
             .isInstanceOf(BusyException.class);
         try (ServerProcess _ = new ServerProcess(bed.home, bed.sockets)) {

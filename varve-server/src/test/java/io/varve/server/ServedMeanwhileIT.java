@@ -45,7 +45,7 @@ class ServedMeanwhileIT {
         snapshot(bed, "idle");
         assertThatThrownBy(() -> snapshot(bed, "largest"))
             .isInstanceOf(BusyException.class)
-            .hasMessageContaining("is putting back");
+            .hasMessageContaining("is replaying");
         assertThat(waiting).isNotDone();
         assertThat(bed.call("GET", "/api/v1/open-disks", null).body())
             .containsPattern("\"coming\":[^]]*p/largest");

@@ -361,7 +361,7 @@ class ServedMergeIT {
         Varve other = bed.engine((_, step) -> killIf(step.equals(moment), client))) {
       write(client, "-P 2 512k 1M");
       resumeForRunsByName(job);
-      assertThat(other.jobs().run(job).reason()).contains("was killed");
+      assertThat(other.jobs().run(job).reason()).contains("crashed");
       bed.verbs.jobs().setWindow(job, null);
     }
   }

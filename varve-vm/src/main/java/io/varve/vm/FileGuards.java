@@ -80,7 +80,7 @@ public record FileGuards(int user, String appArmor, String seLinux) {
     for (Path each = folder; each != null; each = each.getParent()) {
       if (isClosed(each)) {
         return Optional.of(
-            "The folder %s is closed to user %d, which QEMU runs as: chmod o+x '%s'."
+            "The directory %s is not accessible to user %d, which QEMU runs as: chmod o+x '%s'."
                 .formatted(each, user, each));
       }
     }

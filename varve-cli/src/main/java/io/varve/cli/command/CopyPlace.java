@@ -33,7 +33,7 @@ record CopyPlace(@Nullable String host, @Nullable String port, String pool, @Nul
     }
     if (text.startsWith("/") || text.startsWith(".")) {
       throw new UsageException(
-          "the destination must be a pool, but '" + text + "' is a folder",
+          "the destination must be a pool, but '" + text + "' is a directory",
           "create a pool there and send to it: varve pool create copies " + ShellWord.of(text));
     }
     throw new UsageException(

@@ -43,10 +43,7 @@ final class DetachAction extends Action {
       description = "disconnects clients; a VM waits until the disk is attached again")
   boolean force;
 
-  @Option(
-      names = "--vm",
-      paramLabel = "VM",
-      description = "makes this VM open the disk's file again")
+  @Option(names = "--vm", paramLabel = "VM", description = "let this VM open the disk's file again")
   @Nullable String vm;
 
   @Option(names = "--live", description = "with --vm: removes the disk from the VM, running or not")

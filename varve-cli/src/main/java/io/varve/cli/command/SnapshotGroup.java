@@ -341,7 +341,7 @@ final class SnapshotGroup {
 
     @Option(
         names = {"--background", "--no-wait"},
-        description = "leaves what can be merged by it to 'varve job run'")
+        description = "queue merges for 'varve job run' and return")
     boolean background;
 
     @Override
@@ -350,6 +350,7 @@ final class SnapshotGroup {
       // What a killed program left decides whether there is something to ask.
       session.varve().disks().finish(address.diskOnly());
       DiskView before = session.varve().disks().show(address.diskOnly());
+      SnapshotView target = session.varve().snapshots().show(address);
       LeftBehind left = LeftBehind.of(session, List.of(before));
       if (keepAs == null && before.changedSince()) {
         session.varve().disks().requireUnused(address);
@@ -359,7 +360,6 @@ final class SnapshotGroup {
       }
       long start = System.nanoTime();
       Set<UUID> known = LeftJobs.before(session, before.pool());
-      SnapshotView target = session.varve().snapshots().show(address);
       DiskView after = session.varve().snapshots().revert(address, keepAs);
       List<String> lines = new ArrayList<>();
       if (keepAs != null) {

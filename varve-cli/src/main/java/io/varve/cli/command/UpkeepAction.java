@@ -176,8 +176,13 @@ final class UpkeepAction extends Action {
     long freed =
         events.stream().mapToLong(UpkeepEvent::freedBytes).sum()
             + jobs.stream().mapToLong(JobView::freedBytes).sum();
-    if (!jobs.isEmpty()) {
-      parts.add(Count.of(jobs.size(), "job") + " run");
+    int done = (int) jobs.stream().filter(job -> job.state() == JobState.DONE).count();
+    if (done > 0) {
+      parts.add(Count.of(done, "job") + " run");
+    }
+    int waiting = jobs.size() - done - broken;
+    if (waiting > 0) {
+      parts.add(Count.of(waiting, "job") + " waiting (varve job list)");
     }
     if (broken > 0) {
       parts.add(Count.of(broken, "job") + " failed or blocked");

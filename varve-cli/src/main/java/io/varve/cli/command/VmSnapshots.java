@@ -153,7 +153,7 @@ final class VmSnapshots {
 
     @Option(
         names = {"--background", "--no-wait"},
-        description = "leaves the resulting merges to 'varve job run'")
+        description = "queue the resulting merges for 'varve job run'")
     boolean background;
 
     @Override

@@ -49,7 +49,7 @@ class FileGuardTest {
   void namesTheFolderThatIsClosed() throws IOException {
     mode(root, "rwxr-x---");
     assertThat(cure(DENIED, "dac", "+64055:+64055"))
-        .contains("closed to user 64055", "chmod o+x '" + root.toRealPath() + "'");
+        .contains("not accessible to user 64055", "chmod o+x '" + root.toRealPath() + "'");
   }
 
   @Test

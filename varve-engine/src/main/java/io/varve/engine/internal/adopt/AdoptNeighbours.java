@@ -57,7 +57,7 @@ final class AdoptNeighbours {
           throw AdoptScan.refused(
               folder,
               "it has more than " + MOST + " files, too many to look for others of the chain",
-              "Move the files of the chain into a folder of their own first.");
+              "Move the files of the chain into a directory of their own first.");
         }
         requireStranger(file, files);
       }

@@ -114,7 +114,7 @@ public final class AdoptScan {
       if (above != null && !named.contains(key) && !isBeside(file, above)) {
         throw refused(
             file,
-            "it is in a different folder than " + above + ", which names it as its backing file",
+            "it is in a different directory than " + above + ", which names it as its backing file",
             "Name it too, if it belongs to the chain: backing files in other folders must be named"
                 + " explicitly.");
       }
@@ -228,7 +228,9 @@ public final class AdoptScan {
                     file,
                     inside,
                     top
-                        ? "and has no storage snapshots beside them. An import as another disk makes them: varve disk import %s-2 \"$(varve disk path %s)\""
+                        ? ("which cannot be combined with storage snapshots. Import it as another"
+                               + " disk to convert them: varve disk import %s-2 \"$(varve disk path"
+                               + " %s)\"")
                             .formatted(disk(disk), disk(disk))
                         : "which stay in the file and are not shown"));
       }

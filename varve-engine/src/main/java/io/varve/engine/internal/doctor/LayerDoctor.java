@@ -150,7 +150,7 @@ final class LayerDoctor {
             "it has no Varve identity; another program created it",
             site.virtual()
                 ? "Move it out of the pool and import it. If it is backed by a layer of the pool,"
-                      + " first convert it to a standalone image (qemu-img convert)."
+                    + " first convert it to a standalone image (qemu-img convert)."
                 : "Restore the disk's own file, or register this one.");
         return null;
       }

@@ -242,8 +242,9 @@ public final class JobRunner {
         run.requireNoWaitingClient();
         kind.cancelled(run);
       }
-    } catch (IOException | RuntimeException _) {
-      // The copies stay, until a merge of the same layers makes use of them.
+    } catch (IOException | RuntimeException e) {
+      // A later merge of the same layers uses them.
+      context.warn("the data that the cancelled job had copied was not freed", e);
     }
     return leave(run);
   }

@@ -54,8 +54,8 @@ public record PoolSite(PoolRow row) {
     if (name.indexOf('/') >= 0 || name.startsWith(".")) {
       throw new DamagedException(
           ProblemCode.FOREIGN_FILE,
-          "pool '%s' names a layer beyond its folder: %s".formatted(row.name(), name),
-          "Have its books made anew: varve pool rescan " + row.name() + ".");
+          "pool '%s' lists a layer outside its directory: %s".formatted(row.name(), name),
+          "Rebuild its metadata: varve pool rescan " + row.name() + ".");
     }
     return folder().resolve(name);
   }

@@ -169,7 +169,7 @@ public final class Problems {
     }
     return message.contains("(EIO)")
         ? "The storage failed. Check the kernel log (dmesg), and copy what is still readable to"
-              + " other storage."
+            + " other storage."
         : "";
   }
 

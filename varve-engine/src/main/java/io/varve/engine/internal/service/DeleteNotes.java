@@ -44,8 +44,8 @@ final class DeleteNotes {
       String note =
           ServerUse.writes(site.file(row))
               ? "varve serve is writing to %s: the disk continues in a new layer, and the merged"
-                    + " layer remains as its backing file. The figures exclude writes that the"
-                    + " client has not flushed"
+                  + " layer remains as its backing file. The figures exclude writes that the"
+                  + " client has not flushed"
               : "the merge waits for the program that has %s open, such as a VM";
       notes.add(note.formatted(shown));
     }

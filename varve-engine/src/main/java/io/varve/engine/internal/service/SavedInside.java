@@ -46,9 +46,8 @@ record SavedInside(String name, List<Resolver.Found> disks, long memoryBytes) {
     if (memoryBytes == 0) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
-          "VM '%s' runs, and no memory was kept of @%s for its guest to go on from"
-              .formatted(vm, name),
-          "Shut it down first; or let it start anew from the snapshot (--restart).");
+          "VM '%s' is running, and @%s has no memory to resume the guest from".formatted(vm, name),
+          "Shut it down first, or reboot it from the snapshot with --restart.");
     }
   }
 }

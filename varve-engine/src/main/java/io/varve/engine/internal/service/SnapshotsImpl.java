@@ -220,7 +220,7 @@ final class SnapshotsImpl implements Snapshots {
       if (!rows.containsKey(Resolver.snapshotName(snapshot))) {
         internal(found, snapshot);
         if (grace != null && !grace.isZero()) {
-          throw Graces.notInside("'" + snapshot + "' cannot come back");
+          throw Graces.notInside("'" + snapshot + "' cannot be recovered");
         }
       }
     }
@@ -277,7 +277,7 @@ final class SnapshotsImpl implements Snapshots {
             found -> {
               DeletedRow row = graces.require(found, Resolver.snapshotName(snapshot));
               String name = newName == null ? row.name() : newName;
-              names.require(found, name, "Bring it back under another name (--as NEW-NAME).");
+              names.require(found, name, "Recover it under another name (--as NEW-NAME).");
               return graces.undelete(found, row, name);
             });
   }
@@ -448,9 +448,8 @@ final class SnapshotsImpl implements Snapshots {
           ProblemCode.NOT_ALLOWED_HERE,
           "'"
               + snapshot
-              + "' is a compute snapshot: it lies inside the image, which other programs"
-              + " may change as they like",
-          "Only storage snapshots are held and renamed.");
+              + "' is a compute snapshot, stored inside an image that other programs can change",
+          "Only storage snapshots can be held or renamed.");
     }
     return row.get();
   }

@@ -169,7 +169,7 @@ public final class Intake {
   private static String ofPart(Path image) {
     String whole = PART_OF_VMDK.matcher(image.toString()).replaceFirst("$1.vmdk");
     return "It is one part of a VMDK. Copy the VM's other files to the same directory, and import"
-               + " the descriptor: varve disk import POOL/NAME "
+        + " the descriptor: varve disk import POOL/NAME "
         + ShellWord.of(whole);
   }
 

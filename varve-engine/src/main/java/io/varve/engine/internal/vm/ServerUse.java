@@ -45,7 +45,7 @@ public final class ServerUse {
             + (held.written
                 ? ". The server runs this job once the client has left, or the disk has another"
                     + " snapshot"
-                : ". This job goes on after that"));
+                : ". This job resumes after that"));
   }
 
   /// @throws BusyException if the server has the file that a verb did not get

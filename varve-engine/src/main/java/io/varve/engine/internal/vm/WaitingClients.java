@@ -74,15 +74,15 @@ public final class WaitingClients {
   private static BusyException putting() {
     return new BusyException(
         ProblemCode.BUSY,
-        "varve serve is putting back what a VM had written to this disk before a kill",
+        "varve serve is replaying the unflushed writes of this disk after a crash",
         "Try again in a moment.");
   }
 
   private static BusyException owed(Path note) {
     return new BusyException(
         ProblemCode.BUSY,
-        "varve serve could not put back what a VM had written to this disk before a kill",
-        "Mend what its log names, then start it again. To give these writes up, end the VM and"
+        "varve serve could not replay the unflushed writes of this disk after a crash",
+        "Fix the error in its log, then restart it. To discard these writes, stop the VM and"
             + " delete %s.".formatted(note));
   }
 
@@ -104,7 +104,7 @@ public final class WaitingClients {
   private static BusyException killed() {
     return new BusyException(
         ProblemCode.BUSY,
-        "varve serve was killed, and a VM waits for it to come back with this disk",
+        "varve serve crashed, and a VM is waiting to reconnect to this disk",
         "Start it, then try again: varve serve.");
   }
 
@@ -118,9 +118,10 @@ public final class WaitingClients {
       if (note(socket, disk).size() == 1) {
         throw new BusyException(
             ProblemCode.BUSY,
-            "a VM that had this disk from varve serve may still run, and wait for the server",
-            "Shut the VM down. Then start varve serve, if it does not run, and try again half a"
-                + " minute later.");
+            "a VM that had this disk from varve serve may still be running and waiting for the"
+                + " server",
+            "Shut the VM down. Then start varve serve if it is not running, and try again after 30"
+                + " seconds.");
       }
     }
   }
@@ -132,7 +133,7 @@ public final class WaitingClients {
     if (!note(runners.book().server().socket(), disk).isEmpty()) {
       throw new BusyException(
           ProblemCode.BUSY,
-          "a client has this disk from varve serve, and asks for it by name after each restart",
+          "a client has this disk from varve serve, and requests it by name after each restart",
           "Shut its VM down, then try again while varve serve runs.");
     }
   }
