@@ -314,7 +314,7 @@ final class ComputeSnapshotTest {
       assertThatThrownBy(() -> bed.varve.disks().register("x", "cut", cut))
           .as("%d bytes", length)
           .isInstanceOf(RefusedException.class)
-          .hasMessageContaining("interrupted");
+          .hasMessageContaining("truncated");
       assertThatThrownBy(() ->
               bed.varve.disks().importImage("x", "cut", cut, io.varve.image.LayerFormat.QCOW2))
           .isInstanceOf(RefusedException.class);

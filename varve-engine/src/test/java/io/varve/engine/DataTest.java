@@ -104,7 +104,7 @@ final class DataTest {
   void refusesRangesOutsideOfTheDisk() {
     assertThatThrownBy(() -> bed.readThroughStream("d", 4 * MIB - 1, 2))
         .isInstanceOf(InvalidRequestException.class)
-        .hasMessageContaining("outside");
+        .hasMessageContaining("extends beyond");
     assertThatThrownBy(() -> bed.readThroughStream("d", -1, 1))
         .isInstanceOf(InvalidRequestException.class);
     assertThatThrownBy(() -> bed.write("d", 4 * MIB, 1, 1))

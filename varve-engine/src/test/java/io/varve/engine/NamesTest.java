@@ -91,6 +91,6 @@ final class NamesTest {
         .hasMessageContaining("names a snapshot");
     assertThatThrownBy(() -> DiskAddress.parseSnapshot("d"))
         .isInstanceOf(InvalidRequestException.class)
-        .hasMessageContaining("no snapshot");
+        .hasMessageContaining("not a snapshot");
   }
 }

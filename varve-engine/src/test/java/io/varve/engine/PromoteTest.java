@@ -226,7 +226,7 @@ final class PromoteTest {
     bed.varve.clones().flatten(at("c"));
     assertThatThrownBy(() -> bed.varve.clones().promote(at("e")))
         .isInstanceOf(RefusedException.class)
-        .hasMessageContaining("make disk 'p/c' stand alone");
+        .hasMessageContaining("flatten job is pending for disk 'p/c'");
     bed.runJobs();
     bed.varve.clones().promote(at("e"));
     assertThat(bed.read("c@later", 0)).isEqualTo(8);

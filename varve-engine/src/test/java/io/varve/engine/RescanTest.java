@@ -185,7 +185,7 @@ final class RescanTest {
     Path other = Files.createDirectory(root.resolve("other"));
     assertThatThrownBy(() -> bed.varve.pools().rescan(other))
         .isInstanceOf(InvalidRequestException.class)
-        .hasMessageContaining("no pool");
+        .hasMessageContaining("not a pool");
   }
 
   @Test
@@ -226,10 +226,10 @@ final class RescanTest {
     cutTo(bed.varve.snapshots().show(at("d@s1")).file(), 2 * BLOCK);
     assertThatThrownBy(() -> bed.read("d", 0))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("interrupted");
-    assertThat(bed.varve.disks().show(at("d")).problem()).contains("interrupted");
+        .hasMessageContaining("truncated");
+    assertThat(bed.varve.disks().show(at("d")).problem()).contains("truncated");
     assertThat(bed.varve.disks().list(POOL))
-        .anySatisfy(disk -> assertThat(disk.problem()).contains("interrupted"));
+        .anySatisfy(disk -> assertThat(disk.problem()).contains("truncated"));
   }
 
   @Test
@@ -238,7 +238,7 @@ final class RescanTest {
     cutTo(file, 5 * BLOCK);
     assertThatThrownBy(() -> bed.read("d@s2", 0))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("interrupted");
+        .hasMessageContaining("truncated");
     bed.varve.snapshots().revert(at("d@s2"), null);
     bed.varve.snapshots().delete(at("d@s2"));
     assertThat(bed.runJobs()).allMatch(job -> job.state() == JobState.FAILED).hasSize(1);
@@ -260,7 +260,7 @@ final class RescanTest {
     Files.copy(other, right, StandardCopyOption.REPLACE_EXISTING);
     assertThatThrownBy(() -> bed.read("d", 0))
         .isInstanceOf(DamagedException.class)
-        .hasMessageContaining("another layer");
+        .hasMessageContaining("a different layer");
     assertThatThrownBy(() -> bed.varve.snapshots().delete(at("d@s2")))
         .isInstanceOf(DamagedException.class);
     assertThat(right).exists();

@@ -105,7 +105,7 @@ class SharedPlaceTest {
       for (Consumer<Varve> verb : verbs) {
         assertThatExceptionOfType(BusyException.class)
             .isThrownBy(() -> verb.accept(bed.varve))
-            .withMessageContaining("x.snap1 stands on");
+            .withMessageContaining("x.snap1 is an overlay of");
       }
       assertThat(bed.read("san/x", 0)).isEqualTo(2);
       Files.delete(overlay);

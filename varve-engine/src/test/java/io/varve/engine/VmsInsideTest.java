@@ -106,7 +106,7 @@ class VmsInsideTest {
           .schedules()
           .run(
               null, false, event -> assertThat(event.kind()).isNotEqualTo(UpkeepEvent.Kind.FAILED));
-      bed.passes(Duration.ofDays(2));
+      bed.passes(Duration.ofDays(1));
     }
     assertThat(names("a")).hasSize(1).isEqualTo(names("b"));
     requireHealthy();

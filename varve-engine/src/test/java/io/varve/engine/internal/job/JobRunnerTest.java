@@ -400,7 +400,7 @@ final class JobRunnerTest {
         });
     assertThatThrownBy(() -> jobs.run(id)).hasMessage("killed");
     assertThat(jobs.show(id).state()).isEqualTo(JobState.QUEUED);
-    assertThat(jobs.show(id).reason()).contains("gone");
+    assertThat(jobs.show(id).reason()).contains("exited");
     work = fake(_ -> {});
     assertThat(jobs.runAll(null)).allMatch(v -> v.state() == JobState.DONE).hasSize(1);
   }
