@@ -86,7 +86,7 @@ final class VmText {
     return snapshot.memoryBytes() > 0
         && snapshot.excluded().isEmpty()
         && snapshot.detached().isEmpty()
-        && vm.excluded().stream().noneMatch(ExcludedDisk::writable);
+        && vm.excluded().stream().noneMatch(ExcludedDisk::affectsMemory);
   }
 
   /// Tells of devices with a frozen layer of a pool, as a VM has them that was started with an old

@@ -225,6 +225,17 @@ class LibvirtInventoryIT {
   }
 
   @Test
+  void aDiskThatOnlyTheStoredDefinitionHasIsNamed() throws IOException {
+    define("web", bed.diskXml("web", "vda"));
+    bed.start("web");
+    Path xml = Files.writeString(bed.folder.resolve("extra.xml"), bed.diskXml("extra", "vdb"));
+    bed.virsh("attach-device", "web", xml.toString(), "--config");
+
+    assertThat(cli.ok("vm", "snapshot", "web@s", "--memory").out())
+        .contains("not in the snapshot: vdb", "attached at the next start");
+  }
+
+  @Test
   void aRunningDomainWithANetworkDiskGetsNoMemorySnapshot() throws IOException {
     Path socket = bed.folder.resolve("nbd");
     String network =

@@ -87,11 +87,12 @@ final class VmDisks {
     ///
     /// @param cure what the caller can do instead
     void requireForMemory(String vm, String cure) {
-      if (!excluded.isEmpty()) {
+      List<ExcludedDisk> written = excluded.stream().filter(ExcludedDisk::affectsMemory).toList();
+      if (!written.isEmpty()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' writes to disks that cannot be reverted with its memory: %s"
-                .formatted(vm, labels(excluded)),
+                .formatted(vm, labels(written)),
             cure);
       }
     }

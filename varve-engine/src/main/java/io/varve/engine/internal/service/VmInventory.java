@@ -7,6 +7,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
@@ -18,8 +19,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Everything that a VM reports about its storage. Each disk with a medium is a file in a pool, is
@@ -70,8 +73,34 @@ record VmInventory(
     for (NonFileDisk disk : vm.nonFileDisks()) {
       remote.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
     }
+    if (state != VmState.OFF) {
+      remote.addAll(pending(vm));
+    }
     return new VmInventory(
         state, state == VmState.OFF ? vm.managedSave() : null, local, served, remote);
+  }
+
+  /// The disks that a running VM gets only at its next start.
+  private static List<ExcludedDisk> pending(RunningVm vm) throws IOException {
+    List<VmDisk> stored =
+        vm.references().stream().filter(each -> !each.saved()).map(DiskReference::disk).toList();
+    if (stored.isEmpty()) {
+      return List.of();
+    }
+    List<VmDisk> open = vm.disks();
+    Set<String> devices = new HashSet<>();
+    open.forEach(disk -> devices.add(disk.device()));
+    vm.served().forEach(disk -> devices.add(disk.device()));
+    return stored.stream()
+        .filter(disk -> !devices.contains(disk.device()))
+        .filter(disk -> open.stream().noneMatch(each -> each.file().equals(disk.file())))
+        .map(disk ->
+            new ExcludedDisk(
+                disk.device(),
+                "file " + disk.file() + ", attached at the next start",
+                disk.writable(),
+                false))
+        .toList();
   }
 
   /// What the server cannot report of a VM that is reached through it.
