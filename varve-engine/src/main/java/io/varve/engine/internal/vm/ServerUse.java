@@ -67,7 +67,7 @@ public final class ServerUse {
       return file
           + ": image is in use: "
           + (written
-              ? "varve serve writes to it for a client"
+              ? "varve serve is writing to it for a client"
               : "varve serve has it open for a client or a job");
     }
   }
