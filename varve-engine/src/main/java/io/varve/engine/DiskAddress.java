@@ -73,7 +73,7 @@ public record DiskAddress(@Nullable String pool, String disk, @Nullable String s
   private static InvalidRequestException invalid(String text, String why) {
     return new InvalidRequestException(
         ProblemCode.INVALID_ADDRESS,
-        "'" + Names.shown(text) + "' is not an address: " + why,
+        "'" + Names.shown(text) + "' is not a valid disk or snapshot name: " + why,
         "Use disk, pool/disk, disk@snapshot or pool/disk@snapshot.");
   }
 

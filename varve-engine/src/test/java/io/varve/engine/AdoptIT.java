@@ -89,6 +89,19 @@ final class AdoptIT {
   }
 
   @Test
+  void aTakenNameIsRefusedWithoutAdviceToDeleteThatDisk() throws IOException {
+    Path second = own.resolve("data.qcow2");
+    qemu.img("create", "-q", "-f", "qcow2", second.toString(), "8M").ok();
+    bed.varve.upkeep().adopt(spec());
+
+    assertThatThrownBy(() -> bed.varve.upkeep().adopt(spec(second)))
+        .isInstanceOfSatisfying(
+            AlreadyExistsException.class,
+            e -> assertThat(e.cure()).isEqualTo("Choose another name."));
+    assertThat(second).exists();
+  }
+
+  @Test
   void aChainIsMovedAndItsFilesBecomeSnapshots() throws IOException {
     AdoptReport plan =
         bed.varve

@@ -26,14 +26,14 @@ import picocli.CommandLine.Parameters;
           + " adoption is completed or rolled back at the next use of the pool.",
       "",
       "Each backing file must be recorded with its format (-F qcow2). Adopt disks that share a"
-          + " backing file together (--also). Name backing files in other folders as further"
+          + " backing file together (--also). Name backing files in other directories as further"
           + " FILEs.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve disk adopt main/web /var/lib/libvirt/images/web.snap2 --dry-run",
       "  varve disk adopt main/web web.snap2 --snapshot installed --snapshot patched",
-      "  varve disk adopt main/a a.qcow2 --also b=b.qcow2   # two on one base",
+      "  varve disk adopt main/a a.qcow2 --also b=b.qcow2   # a shared backing file",
       "  varve disk adopt main/web2 /mnt/other/web.snap2 --copy",
     })
 final class AdoptAction extends Action {
@@ -55,17 +55,17 @@ final class AdoptAction extends Action {
   @Option(
       names = "--snapshot",
       paramLabel = "SNAP",
-      description = "name for a file that becomes a snapshot; once for each, the lowest first")
+      description = "snapshot name for a backing file; repeat it for each one, oldest first")
   List<String> snapshots = new ArrayList<>();
 
   @Option(
       names = "--copy",
-      description = "copies the files (with reflinks if possible) instead of moving them")
+      description = "copy the files (with reflinks if possible) instead of moving them")
   boolean copy;
 
   @Option(
       names = {"-n", "--dry-run"},
-      description = "shows what would be done, and changes nothing")
+      description = "show what would be done, and change nothing")
   boolean dryRun;
 
   @Override

@@ -42,10 +42,10 @@ final class AttachAction extends Action {
   @Option(
       names = "--vm",
       paramLabel = "VM",
-      description = "adds it to this VM (a name in 'varve vm list', or a libvirt domain)")
+      description = "add it to this VM (a name in 'varve vm list', or a libvirt domain)")
   @Nullable String vm;
 
-  @Option(names = "--live", description = "with --vm: also hot-plugs it into the running VM")
+  @Option(names = "--live", description = "with --vm: also hot-plug it into the running VM")
   boolean live;
 
   @Override

@@ -37,7 +37,7 @@ final class CloneGroup {
         "changes. It copies no data, whatever the size of the disk.",
         "",
         "If the source is a disk, a snapshot is taken first. If its VM is running, the clone is",
-        "crash-consistent. External storage does not support fast clones.",
+        "crash-consistent. Pools of --kind external do not support fast clones.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -89,14 +89,14 @@ final class CompletionTable {
           .collect(Collectors.joining(","));
     }
     return switch (spec.paramLabel()) {
-      case "POOL", "POOL|FOLDER" -> "pool";
+      case "POOL", "POOL|DIR" -> "pool";
       case "[POOL/]NAME", "POOL/DISK" -> "place";
-      case "DISK", "POOL|DISK", "CLONE" -> "disk";
+      case "DISK", "POOL|DISK", "POOL|DISK|VM", "SOURCE", "CLONE" -> "disk";
       case "DISK@NAME", "SNAP" -> "snapshot";
       case "DISK[@SNAP]", "FROM", "TO" -> "state";
       case "VM", "VM@NAME", "VM[@NAME]", "VM[@SNAP]" -> "vm";
       case "JOB" -> "job";
-      case "FILE", "FOLDER", "DIR", "SOCKET" -> "file";
+      case "FILE", "DIR", "SOCKET" -> "file";
       case "SHELL" -> "bash,zsh,fish";
       default -> "-";
     };

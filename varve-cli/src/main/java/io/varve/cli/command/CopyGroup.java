@@ -42,17 +42,21 @@ import picocli.CommandLine.Parameters;
       "  varve copy list",
     })
 final class CopyGroup {
+  private static final String SOURCE =
+      "a disk, pool or VM; prefix an ambiguous name with disk:, pool: or vm:";
+  private static final String DESTINATION = "POOL on this host, or HOST:POOL through ssh";
+
   /// Sends disks.
   @Command(
       name = "send",
       description = {
         "Replicates a disk, a pool or a VM to another pool or host.",
-        "TO is POOL on this host, or HOST:POOL through ssh. Later runs send only the",
+        "Later runs send only the",
         "changes, and an interrupted transfer resumes. A disk that may have changed is",
         "snapshotted first; the disks of a VM are sent from one atomic snapshot.",
         "",
-        "A replica follows its source through reverts and renames. Abandoned branches",
-        "stay on the receiver.",
+        "A replica follows its source through reverts and renames. Snapshots that were",
+        "sent before a revert stay on the receiver.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -61,10 +65,10 @@ final class CopyGroup {
         "  varve disk send shop ssh://nas:2222/main/shop-copy",
       })
   static final class Send extends Action {
-    @Parameters(index = "0", paramLabel = "WHAT")
+    @Parameters(index = "0", paramLabel = "SOURCE", description = SOURCE)
     String what = "";
 
-    @Parameters(index = "1", paramLabel = "TO")
+    @Parameters(index = "1", paramLabel = "DEST", description = DESTINATION)
     String to = "";
 
     @Option(names = "--follow", description = "also replicate on every 'varve upkeep'")
@@ -216,9 +220,10 @@ final class CopyGroup {
       aliases = "ls",
       description = {
         "Lists replicas and how far behind they are.",
-        "BOTH HAVE is the snapshot that was sent last; it is held until the next one is",
-        "sent. BEHIND counts the snapshots that the replica lacks, and is 0 only if the",
-        "replica is on the disk's current snapshot.",
+        "LAST SENT is the newest snapshot that both sides have; it is held until the next one",
+        "is sent. BEHIND counts the snapshots that the replica lacks, and is 0 only if the",
+        "replica is on the disk's current snapshot. AUTOMATIC is yes if 'varve upkeep' updates",
+        "the replica (disk send --follow).",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve copy list")
@@ -231,10 +236,10 @@ final class CopyGroup {
           new Table(
               Column.left("DISK"),
               Column.left("COPY"),
-              Column.left("BOTH HAVE"),
+              Column.left("LAST SENT"),
               Column.left("SINCE"),
               Column.right("BEHIND"),
-              Column.left("FOLLOWS"));
+              Column.left("AUTOMATIC"));
       List<String> problems = new ArrayList<>();
       for (CopyView copy : copies) {
         table.row(
@@ -286,10 +291,10 @@ final class CopyGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve copy forget main nas:main")
   static final class Forget extends Action {
-    @Parameters(index = "0", paramLabel = "WHAT")
+    @Parameters(index = "0", paramLabel = "SOURCE", description = SOURCE)
     String what = "";
 
-    @Parameters(index = "1", paramLabel = "TO")
+    @Parameters(index = "1", paramLabel = "DEST", description = DESTINATION)
     String to = "";
 
     @Override

@@ -40,13 +40,13 @@ final class DetachAction extends Action {
 
   @Option(
       names = "--force",
-      description = "disconnects clients; a VM waits until the disk is attached again")
+      description = "disconnect clients; a VM waits until the disk is attached again")
   boolean force;
 
   @Option(names = "--vm", paramLabel = "VM", description = "let this VM open the disk's file again")
   @Nullable String vm;
 
-  @Option(names = "--live", description = "with --vm: removes the disk from the VM, running or not")
+  @Option(names = "--live", description = "with --vm: remove the disk from the VM, running or not")
   boolean live;
 
   @Override

@@ -21,8 +21,12 @@ import picocli.CommandLine.TypeConversionException;
 /// `varve disk`: what a guest sees.
 @Command(
     name = "disk",
-    description =
-        "Manages disks. Address a disk as DISK, or as POOL/DISK if several pools use the name.",
+    description = {
+      "Manages disks. Address a disk as DISK, or as POOL/DISK if several pools use the name.",
+      "",
+      "On virtual storage (a directory that Varve manages), a disk is a qcow2 backing chain.",
+      "On external storage (an existing directory or block device), it is a single image.",
+    },
     subcommands = {
       DiskGroup.Create.class,
       DiskTransfer.Import.class,

@@ -19,8 +19,9 @@ import picocli.CommandLine.Parameters;
     name = "doctor",
     description = {
       "Finds problems in pools, and repairs them with --fix. It compares the files with the",
-      "metadata, and reports missing, damaged, foreign and unreferenced layers, wrong",
-      "backing files and permissions, stale indexes, interrupted operations, and VM",
+      "metadata, and reports missing, damaged and unreferenced layers, images that other",
+      "programs created, wrong backing files and permissions, stale indexes, interrupted"
+          + " operations, and VM",
       "definitions that refer to the wrong layer.",
       "",
       "--fix makes only unambiguous repairs and lists each one. It moves unreferenced files",
@@ -31,8 +32,8 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  varve doctor                    # all pools, headers and catalog",
-      "  varve doctor main --deep        # checks the index of every layer too",
+      "  varve doctor                    # a quick check of all pools",
+      "  varve doctor main --deep        # check the index of every layer too",
       "  varve doctor main --fix",
     })
 final class DoctorAction extends Action {
@@ -67,7 +68,7 @@ final class DoctorAction extends Action {
           .forEach(pool -> lines.addAll(StoreWarning.of(session, pool.path())));
     }
     if (names.isEmpty() && !session.script()) {
-      lines.add("there are no pools: varve pool create, or varve pool rescan FOLDER");
+      lines.add("there are no pools: varve pool create, or varve pool rescan DIR");
     }
     List<String> limits = LayerLimitWarnings.due(session, names::contains);
     session.answer(

@@ -55,17 +55,19 @@ final class LayerLimitWarnings {
 
   private static String limit(VmLayerCount count) {
     if (count.safe() < count.limit()) {
-      return ("libvirt counts %d layers of %s. Above %d, libvirt 10.8 to 11.10 does not start VM"
-              + " %s, and stops it when the daemon restarts, unless it has the fix from libvirt"
-              + " 12.0.")
+      return ("libvirt counts %d layers of %s. Above %d, VM %s may not start. This bug in libvirt"
+              + " 10.8 to 11.10 also stops the VM if libvirtd restarts. It is fixed in 12.0 and"
+              + " may be fixed in your distribution.")
           .formatted(count.counted(), count.disk(), count.safe(), count.vm());
     }
     return "libvirt allows %d more snapshots of %s while VM %s runs (%d of %d layers)."
         .formatted(count.snapshotsLeft(), count.disk(), count.vm(), count.counted(), count.limit());
   }
 
-  /// Prints to standard error. JSON output has a `warnings` field instead.
+  /// Prints to standard error, one sentence per line. JSON output has a `warnings` field instead.
   static void print(Session session, List<String> warnings) {
-    warnings.forEach(warning -> session.note("! " + warning));
+    for (String warning : warnings) {
+      ("! " + warning).replace(". ", ".\n  ").lines().forEach(session::note);
+    }
   }
 }

@@ -28,9 +28,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "pool",
     description = {
-      "Manages pools, which hold disks. Virtual storage is a directory that Varve manages,",
-      "with one file per layer. External storage is an existing directory or block device,",
-      "with one image per disk.",
+      "Manages pools, which hold disks. Virtual storage, the default, is a directory that",
+      "Varve manages, with one file per snapshot (external snapshots, in libvirt's terms).",
+      "External storage is an existing directory or block device, with one image per disk",
+      "and compute snapshots (internal snapshots) inside it.",
     },
     subcommands = {
       PoolGroup.Create.class,
@@ -54,11 +55,11 @@ final class PoolGroup {
   @Command(
       name = "create",
       description = {
-        "Creates a pool in FOLDER and probes the capabilities of its storage. Virtual storage",
+        "Creates a pool in DIR and probes the capabilities of its storage. Virtual storage",
         "supports storage snapshots (external snapshots, in libvirt's terms) and fast clones.",
         "External storage supports compute snapshots (internal snapshots).",
         "",
-        "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in FOLDER. External",
+        "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in DIR. External",
         "storage is not modified.",
       },
       footerHeading = "%nExamples:%n",
@@ -70,7 +71,11 @@ final class PoolGroup {
     @Parameters(paramLabel = "NAME", description = "letters, digits, '.', '_' and '-'")
     String name = "";
 
-    @Parameters(paramLabel = "FOLDER", description = "created if missing, for virtual storage")
+    @Parameters(
+        paramLabel = "DIR",
+        description =
+            "a directory, created if missing; with --kind external, an existing directory or block"
+                + " device")
     Path folder = Path.of("");
 
     @Option(
@@ -171,7 +176,7 @@ final class PoolGroup {
       session.answer(
           Shapes.list("pools", pools.stream().map(Shapes::pool).toList()),
           table,
-          filter.nothing("no pools yet: varve pool create main FOLDER"));
+          filter.nothing("no pools yet: varve pool create main DIR"));
       StoreWarning.beside(session, pools.stream().map(PoolView::path));
     }
   }
@@ -223,7 +228,7 @@ final class PoolGroup {
         "  varve pool rescan main",
       })
   static final class Rescan extends Action {
-    @Parameters(paramLabel = "POOL|FOLDER")
+    @Parameters(paramLabel = "POOL|DIR")
     String what = "";
 
     @Override
@@ -315,7 +320,7 @@ final class PoolGroup {
   @Command(
       name = "forget",
       description = {
-        "Removes a pool from the catalog and keeps its files. 'varve pool rescan FOLDER' adds a",
+        "Removes a pool from the catalog and keeps its files. 'varve pool rescan DIR' adds a",
         "virtual pool again.",
       },
       footerHeading = "%nExample:%n",

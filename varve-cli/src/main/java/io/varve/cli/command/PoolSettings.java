@@ -56,7 +56,9 @@ final class PoolSettings extends Action {
   @Option(
       names = "--compact-depth",
       paramLabel = "N|off",
-      description = "merge retired layers into clones that have more layers than this")
+      description =
+          "if a clone has more layers than this, merge the deleted snapshots that only it reads"
+              + " into it")
   @Nullable String depth;
 
   @Option(
@@ -74,7 +76,9 @@ final class PoolSettings extends Action {
   @Option(
       names = "--reserve",
       paramLabel = "SIZE|PERCENT",
-      description = "free space that imports and merges leave untouched: 20G, 3%% or usual")
+      description =
+          "free space that imports and merges leave untouched, such as 20G or 3%%; 'usual' restores"
+              + " the default")
   @Nullable String reserve;
 
   /// How a setting is turned.

@@ -9,7 +9,6 @@ import io.varve.engine.model.DeletePreview.Step;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// What a delete would do, in words and as JSON.
 final class PreviewText {
@@ -104,21 +103,10 @@ final class PreviewText {
           "%s: merged %s %s, %s moved, %s"
               .formatted(
                   layers,
-                  how(step.direction()),
+                  step.direction() == null || step.direction() == Direction.UP ? "into" : "with",
                   step.into(),
                   session.size(step.movedBytes()),
                   SpaceText.freed(session, step.freedBytes()));
-    };
-  }
-
-  private static String how(@Nullable Direction direction) {
-    if (direction == null) {
-      return "into";
-    }
-    return switch (direction) {
-      case UP -> "up into";
-      case DOWN -> "down with";
-      case BOTH -> "from both sides with";
     };
   }
 }

@@ -106,7 +106,7 @@ final class Remarks {
       parts.add("expires " + session.time(snapshot.remark().expires()));
     }
     if (snapshot.remark().scheduled()) {
-      parts.add("by schedule");
+      parts.add("taken by a schedule");
     }
     return parts.isEmpty() ? "-" : String.join("; ", parts);
   }

@@ -36,8 +36,7 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {"  varve schedule set main --keep 24h,7d,4w", "  varve schedule list"})
 final class ScheduleGroup {
-  private static final String NAMES =
-      "a pool, disk or VM; prefix an ambiguous name with pool:, disk: or vm:";
+  private static final String NAMES = "prefix an ambiguous name with pool:, disk: or vm:";
 
   /// Sets a schedule.
   @Command(
@@ -59,7 +58,7 @@ final class ScheduleGroup {
         "  varve schedule set main/scratch --keep none",
       })
   static final class Set extends Action {
-    @Parameters(index = "0", paramLabel = "WHAT", description = NAMES)
+    @Parameters(index = "0", paramLabel = "POOL|DISK|VM", description = NAMES)
     String what = "";
 
     @Option(
@@ -73,20 +72,20 @@ final class ScheduleGroup {
     @Option(
         names = "--every",
         paramLabel = "TIME",
-        description = "15min, 1h, 6h, 1d (default: the shortest unit in --keep)")
+        description =
+            "15min, 1h, 6h, 1d (default: the shortest unit in --keep, or 1d for a plain number)")
     @Nullable String every;
 
     @Option(
         names = "--stop-at",
         paramLabel = "PERCENT",
-        description =
-            "takes no snapshots while the pool's file system is this full (default: 90%%)")
+        description = "take no snapshots while the pool's file system is this full (default: 90%%)")
     @Nullable String stopAt;
 
     @Option(
         names = "--quiesce",
         negatable = true,
-        description = "freezes the file systems of a running VM through its guest agent")
+        description = "freeze the file systems of a running VM through its guest agent")
     @Nullable Boolean quiesce;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
@@ -218,7 +217,7 @@ final class ScheduleGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve schedule remove main/db")
   static final class Remove extends Action {
-    @Parameters(index = "0", paramLabel = "WHAT", description = NAMES)
+    @Parameters(index = "0", paramLabel = "POOL|DISK|VM", description = NAMES)
     String what = "";
 
     @Override

@@ -27,8 +27,8 @@ import picocli.CommandLine.Parameters;
     name = "find",
     description = {
       "Lists the snapshots of all disks and VMs in one table, oldest first. Use it to find",
-      "forgotten snapshots. EXCLUSIVE is data that nothing else reads. WHAT is a pool, a",
-      "disk, a VM, or a pattern such as 'main/*@before-*'.",
+      "forgotten snapshots. EXCLUSIVE is data that nothing else reads. Narrow the list with",
+      "pools, disks, VMs, or a pattern such as 'main/*@before-*'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
       "  varve snapshot delete main --older-than 30d --dry-run",
     })
 final class SnapshotFind extends Action {
-  @Parameters(arity = "0..*", paramLabel = "WHAT")
+  @Parameters(arity = "0..*", paramLabel = "POOL|DISK|VM")
   List<String> what = List.of();
 
   @Option(
@@ -148,7 +148,7 @@ final class SnapshotFind extends Action {
             Column.left("TAKEN"),
             Column.right("AGE"),
             Column.right("EXCLUSIVE"),
-            Column.left("REMARK"));
+            Column.left("NOTES"));
     Instant now = session.terminal().clock().instant();
     for (Row row : rows) {
       table.row(

@@ -37,6 +37,10 @@ import picocli.CommandLine.Parameters;
     description = {
       "Manages snapshots of single disks. DISK@NAME is a saved state that you can revert to",
       "or clone. It is not a backup: it is stored with the disk and is lost with it.",
+      "",
+      "A storage snapshot (an external snapshot, in libvirt's terms) is a file of its own, and",
+      "the default on virtual storage (a directory that Varve manages). A compute snapshot (an",
+      "internal snapshot) is inside the image, and the only kind on external storage.",
     },
     subcommands = {
       SnapshotGroup.Create.class,
@@ -297,9 +301,9 @@ final class SnapshotGroup {
       }
       if (!found.remark().equals(SnapshotRemark.NONE)) {
         facts.row(
-            "remark", Remarks.line(session, new FoundSnapshot(view, null, found.remark(), null)));
+            "notes", Remarks.line(session, new FoundSnapshot(view, null, found.remark(), null)));
       }
-      facts.row("read by", Count.of(view.children(), "node"));
+      facts.row("backs", Count.of(view.children(), "layer"));
       facts.row("clones", view.clones().isEmpty() ? "none" : Words.names(view.clones()));
       List<String> lines = new ArrayList<>();
       lines.add(

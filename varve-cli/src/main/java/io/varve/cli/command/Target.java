@@ -40,7 +40,7 @@ record Target(String pool, String name) {
     if (pools.isEmpty()) {
       throw new UsageException(
           "there is no pool for '%s'".formatted(text),
-          "create one first: varve pool create main FOLDER");
+          "create one first: varve pool create main DIR");
     }
     String names = pools.stream().map(PoolView::name).collect(Collectors.joining(", "));
     throw new UsageException(

@@ -56,7 +56,7 @@ final class UpkeepAction extends Action {
 
   @Option(
       names = {"-n", "--dry-run"},
-      description = "shows what would be done, and changes nothing")
+      description = "show what would be done, and change nothing")
   boolean dryRun;
 
   private final List<UpkeepEvent> events = new ArrayList<>();

@@ -51,14 +51,14 @@ final class VmClone extends Action {
   @Parameters(index = "1", paramLabel = "NEW", description = "name of the clone and its disks")
   String name = "";
 
-  @Option(names = "--full", description = "copies all data, for an independent clone")
+  @Option(names = "--full", description = "copy all data, for an independent clone")
   boolean full;
 
   @Option(
       names = {"-n", "--count"},
       paramLabel = "N",
       defaultValue = "1",
-      description = "creates N clones, NEW-001 to NEW-N")
+      description = "create N clones, NEW-001 to NEW-N")
   int count;
 
   @Override

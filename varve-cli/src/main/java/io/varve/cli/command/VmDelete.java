@@ -43,7 +43,7 @@ final class VmDelete extends Action {
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
 
-  @Option(names = "--undefine", description = "also deletes the libvirt definition")
+  @Option(names = "--undefine", description = "also delete the libvirt definition")
   boolean undefine;
 
   @Mixin DeleteChoice choice = new DeleteChoice();

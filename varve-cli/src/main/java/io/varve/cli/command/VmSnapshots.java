@@ -61,11 +61,12 @@ final class VmSnapshots {
         "By default it is crash-consistent: it contains what the guest had flushed. With --quiesce,"
             + " the guest agent flushes and freezes the file systems first. With --memory, the"
             + " guest can be resumed later (see 'varve vm resume'); the memory takes space in the"
-            + " pool, and the guest is paused for less than a second. On external storage it is"
-            + " paused until all memory is written.",
+            + " pool, and the guest is paused for less than a second. In a pool of --kind external"
+            + " it is paused until all memory is written.",
         "",
         "Each snapshot includes the UEFI variables, the TPM state and the VM's definition. Disks"
-            + " outside pools are left out and named. Each disk has the snapshot as DISK@NAME.",
+            + " outside pools are left out and listed in the output. Each disk has the snapshot as"
+            + " DISK@NAME.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -82,10 +83,10 @@ final class VmSnapshots {
 
     @Option(
         names = "--quiesce",
-        description = "the guest agent flushes and freezes the file systems")
+        description = "flush and freeze the file systems through the guest agent")
     boolean quiesce;
 
-    @Option(names = "--memory", description = "also saves the guest's memory")
+    @Option(names = "--memory", description = "also save the guest's memory")
     boolean memory;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
@@ -126,9 +127,9 @@ final class VmSnapshots {
       description = {
         "Reverts the disks of a VM to a snapshot.",
         "Changes since the last snapshot are lost, unless --keep-as saves them. Disks that are not"
-            + " part of the snapshot stay unchanged and are named. A running VM needs --restart,"
-            + " which resets the guest; a VM with a managed save is refused. On external storage, a"
-            + " running guest is resumed from the snapshot's memory, if it has any.",
+            + " part of the snapshot stay unchanged and are listed. A running VM needs --restart,"
+            + " which resets the guest; a VM with a managed save is refused. In a pool of --kind"
+            + " external, a running guest is resumed from the snapshot's memory, if it has any.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -145,10 +146,10 @@ final class VmSnapshots {
     @Option(
         names = "--keep-as",
         paramLabel = "NAME",
-        description = "takes a snapshot of that name first, so that nothing on disk is lost")
+        description = "first save the current state as a snapshot with this name")
     @Nullable String keepAs;
 
-    @Option(names = "--restart", description = "reboots a running guest from the snapshot")
+    @Option(names = "--restart", description = "reboot a running guest from the snapshot")
     boolean restart;
 
     @Option(

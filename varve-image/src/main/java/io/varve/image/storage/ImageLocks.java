@@ -43,16 +43,14 @@ final class ImageLocks {
       }
       for (Permission needed : mode.needed()) {
         if (locks.heldElsewhere(needed.unsharedByte(), 1)) {
-          throw inUse(
-              "\"" + needed.qemuName() + "\"",
-              "the other does not allow " + needed.doing() + " meanwhile");
+          throw inUse("\"" + needed.qemuName() + "\"", "it is locked against " + needed.doing());
         }
       }
       for (Permission unshared : mode.unshared()) {
         if (locks.heldElsewhere(unshared.hasByte(), 1)) {
           throw inUse(
               "shared \"" + unshared.qemuName() + "\"",
-              "the other has it open for " + unshared.doing());
+              "it is already open for " + unshared.doing());
         }
       }
     } catch (SystemCallException e) {
@@ -64,7 +62,7 @@ final class ImageLocks {
     boolean reads = at == Permission.READ.hasByte();
     if (reads ? !OwnReaders.join(file, locks) : !locks.tryShared(at, 1)) {
       throw inUse(
-          "\"" + permission.qemuName() + "\"", "the other locks it against " + permission.doing());
+          "\"" + permission.qemuName() + "\"", "it is locked against " + permission.doing());
     }
   }
 

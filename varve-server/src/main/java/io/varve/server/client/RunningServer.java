@@ -28,7 +28,8 @@ public final class RunningServer {
   private static final Duration LONGEST = Duration.ofMinutes(2);
   private static final Duration LONGEST_CLOSING = Duration.ofSeconds(5);
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
-  private static final String START = "Start it: varve serve.";
+  private static final String START =
+      "Start it: varve serve. If it is running, use the same --home or VARVE_HOME as the server.";
 
   private final ServerCall server;
   private final Path socket;
@@ -61,8 +62,7 @@ public final class RunningServer {
   }
 
   private static NotFoundException none(@Nullable Throwable cause) {
-    return new NotFoundException(
-        ProblemCode.NO_SERVER, "no server is running for this home", START, cause);
+    return new NotFoundException(ProblemCode.NO_SERVER, "no server is running", START, cause);
   }
 
   /// A disk that is served.

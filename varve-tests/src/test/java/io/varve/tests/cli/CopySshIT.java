@@ -88,7 +88,7 @@ class CopySshIT {
     Cli.Result upkeep = here().run("upkeep");
     assertThat(upkeep.code()).isEqualTo(1);
     assertThat(upkeep.out()).contains("! main/shop: not replicated to ssh://127.0.0.1");
-    assertThat(here().ok("copy", "list").out()).contains("BOTH HAVE", "Connection refused");
+    assertThat(here().ok("copy", "list").out()).contains("LAST SENT", "Connection refused");
   }
 
   private Cli here() {

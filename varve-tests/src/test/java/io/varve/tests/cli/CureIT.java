@@ -135,7 +135,7 @@ class CureIT {
     varve.ok("pool", "create", "san", san.toString(), "--kind", "external");
     varve.ok("disk", "create", "main/d", "1M");
     assertThat(varve.refused(1, "disk", "send", "main/d", "san").err())
-        .contains("cannot receive replicas", "varve pool create backup FOLDER\n");
+        .contains("cannot receive replicas", "varve pool create backup DIR\n");
   }
 
   @Test

@@ -55,7 +55,8 @@ class LibvirtLayerLimitIT {
 
   private static void assertWarnings(LibvirtBed bed, String text) {
     for (String command : List.of("doctor", "upkeep", "schedule set p --keep 24h")) {
-      assertThat(bed.cli.ok(command.split(" ")).err()).contains(text, "varve serve");
+      assertThat(bed.cli.ok(command.split(" ")).err())
+          .contains(text, ".\n  Disks from varve serve");
     }
   }
 }

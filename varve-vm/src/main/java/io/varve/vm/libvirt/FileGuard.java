@@ -37,8 +37,8 @@ record FileGuard(Definition domain) {
           + ".";
     }
     if (message.contains("AppArmor profile")) {
-      return "libvirt lets no VM use files in folders of the system, such as /etc and /usr: keep"
-          + " the pool elsewhere.";
+      return "libvirt does not let a VM use files in system directories, such as /etc and /usr:"
+          + " keep the pool elsewhere.";
     }
     if (!message.contains("Permission denied")) {
       return Refusal.cure(error);

@@ -115,8 +115,8 @@ public final class AdoptScan {
         throw refused(
             file,
             "it is in a different directory than " + above + ", which names it as its backing file",
-            "Name it too, if it belongs to the chain: backing files in other folders must be named"
-                + " explicitly.");
+            "Name it too, if it belongs to the chain: backing files in other directories must be"
+                + " named explicitly.");
       }
       Found known = found.get(key);
       if (known != null) {
@@ -358,8 +358,8 @@ public final class AdoptScan {
       if (!spec.snapshots().isEmpty() && spec.snapshots().size() != wanted) {
         throw new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
-            "%d snapshot names for %d frozen files".formatted(spec.snapshots().size(), wanted),
-            "Give one for each, the lowest first, or none; --dry-run shows them.");
+            "%d snapshot names for %d backing files".formatted(spec.snapshots().size(), wanted),
+            "Give one for each, oldest first, or none; --dry-run shows them.");
       }
     }
 

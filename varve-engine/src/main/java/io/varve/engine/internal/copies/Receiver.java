@@ -397,7 +397,7 @@ final class Receiver {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '" + site.row().name() + "' is external storage, which cannot receive replicas",
-            "Create a pool on virtual storage for them: varve pool create backup FOLDER.");
+            "Create a pool on virtual storage for them: varve pool create backup DIR.");
       }
       site.requirePresent();
       new Receiver(parts, varve, site, only, new Wire(in, out)).run();

@@ -133,7 +133,7 @@ public record PoolSite(PoolRow row) {
         ProblemCode.POOL_GONE,
         "pool '" + row.name() + "' is not there: " + why,
         virtual()
-            ? "Mount it again. If it was moved: varve pool rescan NEW-FOLDER. If only %s was lost: varve doctor %s --fix."
+            ? "Mount it again. If it was moved: varve pool rescan NEW-DIR. If only %s was lost: varve doctor %s --fix."
                 .formatted(PoolFile.FILE_NAME, row.name())
             : "Mount or attach it again.");
   }

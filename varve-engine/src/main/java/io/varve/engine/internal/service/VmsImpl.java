@@ -280,7 +280,7 @@ final class VmsImpl implements Vms {
       if (own.runs() && !spec.restart() && !inside) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
-            "VM '" + name + "' is running, and its disks cannot be reverted under the guest",
+            "VM '" + name + "' is running, and a revert requires a shutdown or a restart",
             "Shut it down, or reboot it from the snapshot (--restart). To inspect the snapshot"
                 + " instead: varve clone fast "
                 + disks.found(own).getFirst().address()

@@ -40,7 +40,7 @@ public final class Resolver {
         ProblemCode.POOL_NOT_FOUND,
         "there is no pool '" + name + "'",
         "List the pools: varve pool list. To add an existing pool directory: varve pool rescan"
-            + " FOLDER.");
+            + " DIR.");
   }
 
   /// A short name means the original where the others of that name are copies of it.

@@ -106,7 +106,7 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     return new AlreadyExistsException(
         ProblemCode.DISK_EXISTS,
         "a disk '" + site.row().name() + "/" + name + "' already exists",
-        "Choose another name, or delete it first.");
+        "Choose another name.");
   }
 
   private void overlays(PoolSite site, LayerRow base, Qcow2Info info, Batch batch)
