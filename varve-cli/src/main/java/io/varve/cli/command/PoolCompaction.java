@@ -68,7 +68,8 @@ final class PoolCompaction {
       name = "compact",
       description = {
         "Frees space and shortens chains without deleting any snapshot. It merges each retired",
-        "layer that has a single child into that child, including clones. It also punches",
+        "layer (the file of a deleted snapshot or disk) that has a single child into that",
+        "child, including clones. It also punches",
         "unreferenced data out of retired layers that must remain. Each step is a job. To",
         "compact automatically, see 'varve pool set'.",
       },

@@ -274,7 +274,8 @@ final class PoolGroup {
   @Command(
       name = "collect",
       description = {
-        "Removes layers that are no longer needed. Retired layers that nothing reads are",
+        "Removes layers that are no longer needed. A retired layer is the file of a deleted",
+        "snapshot or disk that other layers depended on. Those that nothing reads are",
         "deleted, and those that only one disk reads are merged into it. Each delete does this",
         "for its own disk. Recoverable snapshots are kept until their grace period ends,",
         "unless --now is given.",
