@@ -147,7 +147,7 @@ class CliTourIT {
     assertThat(varve.ok("job", "list", "--json").out()).contains("\"state\" : \"queued\"");
     String job = varve.ok("job", "list", "-H").out().split("\t", 2)[0];
     varve.ok("job", "pause", job);
-    assertThat(varve.ok("job", "run").out()).contains("1 job for later");
+    assertThat(varve.ok("job", "run").out()).contains("1 job waiting");
     varve.ok("job", "resume", job);
     assertThat(varve.ok("job", "run").out()).contains("done;");
     assertThat(varve.ok("job", "list").out()).contains("no unfinished jobs");

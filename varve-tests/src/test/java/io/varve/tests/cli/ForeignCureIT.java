@@ -31,7 +31,7 @@ class ForeignCureIT {
   private static final Pattern COMMAND =
       Pattern.compile("(?:: |^)((?:qemu-img|gzip|xz|tar|printf) .*)");
   private static final Pattern OTHER =
-      Pattern.compile("[Ii]mport (?:its descriptor|it whole): (.*)");
+      Pattern.compile("[Ii]mport (?:its descriptor|the whole VMDK): (.*)");
 
   @TempDir Path root;
   private final QemuTools qemu = QemuTools.require();

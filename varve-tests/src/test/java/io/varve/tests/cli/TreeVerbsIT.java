@@ -49,7 +49,7 @@ class TreeVerbsIT {
   @Test
   void aDiskIsRenamedAndARescanKnows() throws IOException {
     assertThat(varve.ok("disk", "rename", "main/d", "shop").out())
-        .isEqualTo("disk main/shop: was d\n");
+        .isEqualTo("disk main/shop: renamed from d\n");
     varve.refused(1, "disk", "show", "d");
     varve.refused(1, "disk", "rename", "shop", "shop");
     varve.refused(2, "disk", "rename", "shop", "a/b");
@@ -129,7 +129,7 @@ class TreeVerbsIT {
     varve.ok("pool", "forget", "main", "--with-disks", "--yes");
     varve.ok("pool", "rescan", folder.resolve("main").toString());
     assertThat(varve.ok("snapshot", "undelete", "d@one", "--as", "two").out())
-        .isEqualTo("main/d@two: is back, was d@one\n");
+        .isEqualTo("main/d@two: recovered, was d@one\n");
     assertThat(begin("d") + begin("d@two")).isEqualTo("BBAA");
     varve.refused(1, "snapshot", "undelete", "d@one");
     askQemu("d", 'B');
@@ -146,8 +146,9 @@ class TreeVerbsIT {
     assertThat(gone.get("until").asString()).endsWith("Z");
     JsonNode account = varve.ok("pool", "show", "main", "--json").json().get("account");
     assertThat(account.get("waitingBytes").asLong()).isPositive();
-    assertThat(varve.ok("pool", "collect", "main").out()).contains("0 retired layers gone");
-    assertThat(varve.ok("pool", "collect", "main", "--now").out()).contains("1 retired layer gone");
+    assertThat(varve.ok("pool", "collect", "main").out()).contains("0 retired layers removed");
+    assertThat(varve.ok("pool", "collect", "main", "--now").out())
+        .contains("1 retired layer removed");
     varve.refused(1, "snapshot", "undelete", "d@one");
     askQemu("d", 'B');
   }
@@ -157,7 +158,7 @@ class TreeVerbsIT {
     varve.ok("clone", "fast", "d@one", "trial");
     varve.refused(1, "clone", "promote", "d");
     assertThat(varve.ok("clone", "promote", "trial").out())
-        .contains("disk main/trial: owns 1 snapshot of main/d now: @one");
+        .contains("disk main/trial: now owns 1 snapshot of main/d: @one");
     JsonNode back = varve.ok("clone", "promote", "d", "--json").json();
     assertThat(back.get("from").asString()).isEqualTo("main/trial");
     assertThat(back.get("taken").get(0).asString()).isEqualTo("one");

@@ -41,7 +41,7 @@ final class UpkeepImpl implements Upkeep {
             "pool '"
                 + site.row().name()
                 + "' is on external storage, where each disk is a single image",
-            "Adopt into a pool on virtual storage, or use varve disk register for a single image.");
+            "Adopt into a pool on virtual storage, or use 'varve disk register' for one image.");
       }
       site.requirePresent();
       AdoptScan scan = new AdoptScan(parts.context(), site, spec);
