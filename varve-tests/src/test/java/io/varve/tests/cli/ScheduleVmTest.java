@@ -74,6 +74,18 @@ class ScheduleVmTest {
   }
 
   @Test
+  void anExpiredSnapshotStaysOnAllDisksWhileOneHoldsIt() {
+    varve.ok("vm", "snapshot", "shop@u", "--expires", "30min");
+    varve.ok("snapshot", "hold", "root@u");
+    hour();
+    hour();
+    varve.ok("snapshot", "show", "logs@u");
+    varve.ok("snapshot", "release", "root@u");
+    hour();
+    assertThat(found()).isEqualTo("[]");
+  }
+
+  @Test
   void theFreezeTimeoutReachesTheVm() {
     varve.ok("vm", "snapshot", "shop@one", "--quiesce");
     assertThat(vm.lastOrder().freezeTimeoutOrDefault()).hasSeconds(60);

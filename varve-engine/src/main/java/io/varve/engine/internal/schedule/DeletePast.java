@@ -186,17 +186,40 @@ final class DeletePast {
       postpone(found.address(), postponed, "for up to another day");
       past.put(found.address(), due);
     }
-    if (!site.virtual()) {
-      for (VmView vm : varve.vms().list()) {
-        List<List<Shown>> ofVm =
-            Unit.disksOf(vm).stream().map(disk -> past.getOrDefault(disk, List.of())).toList();
-        if (ofVm.size() > 1) {
-          deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
-        }
+    if (past.values().stream().allMatch(List::isEmpty)) {
+      return;
+    }
+    for (VmView vm : varve.vms().list()) {
+      List<List<Shown>> ofVm =
+          Unit.disksOf(vm).stream()
+              .map(disk -> past.getOrDefault(disk, new ArrayList<>()))
+              .toList();
+      if (ofVm.size() < 2 || ofVm.stream().allMatch(List::isEmpty)) {
+        continue;
+      }
+      if (!events.attempt(
+          "VM " + vm.name(), "expired snapshots were not deleted", () -> spareNeeded(vm, ofVm))) {
+        ofVm.forEach(List::clear);
+      }
+      if (!site.virtual()) {
+        deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
       }
     }
     past.forEach(
         (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired"));
+  }
+
+  /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
+  private void spareNeeded(VmView vm, List<List<Shown>> due) throws IOException {
+    for (String address : Unit.disksOf(vm)) {
+      Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
+      Notes noted = notes.read(disk.site());
+      for (Shown each : Shown.of(context, varve, noted, disk)) {
+        if (each.needed() && noted.get(PoolNotes.SNAPSHOT, each.id()).time("expires") != null) {
+          due.forEach(of -> of.removeIf(other -> other.name().equals(each.name())));
+        }
+      }
+    }
   }
 
   private void delete(DiskAddress disk, List<Shown> past, Kind kind, String why) {
