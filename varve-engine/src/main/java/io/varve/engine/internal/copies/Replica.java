@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// | `replica` | disk id | `source`: the [SourceId], if the sender gave one; `base`: the snapshot
 ///   that the replica was moved to last, which retention keeps |
 final class Replica {
-  private static final String KIND = "replica";
+  private static final String KIND = NotesFile.REPLICA;
 
   private final Parts parts;
   private final Resolver.Found found;

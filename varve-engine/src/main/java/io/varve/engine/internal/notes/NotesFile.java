@@ -32,6 +32,9 @@ public final class NotesFile {
   /// The kind of a note that a disk has a copy elsewhere.
   public static final String COPY = "copy";
 
+  /// The kind of a note that a disk is a replica.
+  public static final String REPLICA = "replica";
+
   /// The kind of a note that holds a schedule.
   public static final String SCHEDULE = "schedule";
 

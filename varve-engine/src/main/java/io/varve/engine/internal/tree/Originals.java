@@ -2,13 +2,19 @@
 package io.varve.engine.internal.tree;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Tells disks from the copies that they have in other pools of this home. So a short name in a
 /// start script goes on to work when the disk gets its first copy.
@@ -25,6 +31,48 @@ final class Originals {
       }
     }
     return named.stream().filter(each -> !copies.contains(each.address())).toList();
+  }
+
+  /// If a disk is the replica of one in this home that has been deleted or renamed since, the name
+  /// of the original's pool. Otherwise null, as for every replica from another host.
+  static @Nullable String formerPool(Context context, Resolver.Found disk) {
+    List<PoolRow> pools = context.read(CatalogTx::pools);
+    if (pools.size() < 2) {
+      return null;
+    }
+    String source;
+    try {
+      source =
+          new NotesFile(context, disk.site())
+              .read()
+              .get(NotesFile.REPLICA, disk.disk().id())
+              .text("source");
+    } catch (IOException | VarveException e) {
+      context.warn("could not check whether " + disk.address() + " is a replica", e);
+      return null;
+    }
+    for (PoolRow pool : pools) {
+      if (source.startsWith(pool.id() + "/")) {
+        UUID id = Note.uuid(source.substring(source.indexOf('/') + 1));
+        DiskRow original = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
+        boolean gone =
+            original == null
+                || isRenamed(context, new Resolver.Found(new PoolSite(pool), original), disk);
+        return gone ? pool.name() : null;
+      }
+    }
+    return null;
+  }
+
+  /// True if the replica has the name that the original had, and not one that a user chose.
+  private static boolean isRenamed(
+      Context context, Resolver.Found original, Resolver.Found replica) {
+    String name = replica.disk().name();
+    return !original.disk().name().equals(name)
+        && copiesOf(context, original).stream()
+            .anyMatch(note ->
+                note.text("to").equals(replica.site().row().name())
+                    && note.text("name").equals(name));
   }
 
   private static List<Note> copiesOf(Context context, Resolver.Found disk) {

@@ -43,12 +43,26 @@ public final class Resolver {
             + " DIR.");
   }
 
-  /// A short name means the original where the others of that name are copies of it.
+  /// A short name means the original where the others of that name are copies of it. If it has
+  /// passed from the original to its replica, that is reported.
   public Found disk(DiskAddress address) {
     List<Found> named = context.read(tx -> disks(tx, address));
     List<Found> originals = named.size() > 1 ? Originals.of(context, named) : named;
     if (originals.size() == 1) {
-      return originals.getFirst();
+      Found found = originals.getFirst();
+      String former = address.pool() == null ? Originals.formerPool(context, found) : null;
+      if (former == null) {
+        return found;
+      }
+      if (named.size() == 1) {
+        context
+            .config()
+            .progress()
+            .warning(
+                "'%s' now means the replica %s, because pool %s no longer has a disk of that name; write %2$s if you mean the replica"
+                    .formatted(address.disk(), found.address(), former));
+        return found;
+      }
     }
     throw new InvalidRequestException(
         ProblemCode.AMBIGUOUS_DISK,
