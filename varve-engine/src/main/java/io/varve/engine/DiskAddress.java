@@ -39,7 +39,10 @@ public record DiskAddress(@Nullable String pool, String disk, @Nullable String s
   public static DiskAddress parseDisk(String text) {
     DiskAddress address = parse(text);
     if (address.snapshot != null) {
-      throw invalid(text, "it names a snapshot, expected a disk");
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_ADDRESS,
+          "'" + Names.shown(text) + "' names a snapshot, expected a disk",
+          "Write the disk without the snapshot: " + address.diskOnly());
     }
     return address;
   }

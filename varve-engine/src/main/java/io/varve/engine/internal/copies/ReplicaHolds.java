@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// Holds the base of every replica on the sender. A snapshot has one hold, which the replicas that
 /// are based on it share; their records in [CopyBook] say who needs it.
 public final class ReplicaHolds {
-  private static final String HOLDER = "copy to ";
+  private static final String HOLDER = Holds.REPLICA;
   private static final int MAX_HOLDER = 255;
 
   private ReplicaHolds() {}

@@ -6,10 +6,18 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.HoldView;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,22 +25,50 @@ import java.util.UUID;
 
 /// Snapshots that must not be deleted.
 public final class Holds {
+  /// Begins the holder of a snapshot that replicas are based on.
+  public static final String REPLICA = "copy to ";
+
   private Holds() {}
 
-  /// Refuses if a user holds one of them.
-  public static void requireFree(Context context, String disk, List<SnapshotRow> rows) {
-    context.read(tx -> {
-      for (SnapshotRow row : rows) {
-        tx.hold(row.id())
-            .ifPresent(hold -> {
-              throw held(disk + "@" + row.name(), hold);
-            });
+  /// Refuses if a user or a replica holds one of them.
+  public static void requireFree(Context context, Resolver.Found disk, List<SnapshotRow> rows) {
+    for (SnapshotRow row : rows) {
+      HoldRow hold = context.read(tx -> tx.hold(row.id())).orElse(null);
+      if (hold != null) {
+        String snapshot = disk.address() + "@" + row.name();
+        List<String> forget =
+            hold.holder().startsWith(REPLICA)
+                ? Problems.guard(() -> forgetCommands(context, disk.site(), rows))
+                : List.of();
+        throw held(
+            snapshot,
+            hold,
+            forget.isEmpty()
+                ? "Release it first: varve snapshot release " + snapshot
+                : "End the replication first (the replica stays): " + String.join("; ", forget));
       }
-      return true;
-    });
+    }
   }
 
-  static RefusedException held(String snapshot, HoldRow hold) {
+  /// The commands that end every replication which is based on one of these snapshots.
+  private static List<String> forgetCommands(Context context, PoolSite site, List<SnapshotRow> rows)
+      throws IOException {
+    List<String> commands = new ArrayList<>();
+    for (Note copy : new NotesFile(context, site).read().all(NotesFile.COPY)) {
+      UUID id = Note.uuid(copy.text("disk"));
+      if (id != null
+          && rows.stream().anyMatch(row -> row.id().toString().equals(copy.text("base")))) {
+        context
+            .read(tx -> tx.disk(id))
+            .map(disk -> new Resolver.Found(site, disk).address())
+            .ifPresent(disk ->
+                commands.add("varve copy forget " + disk + " " + ShellWord.of(copy.text("to"))));
+      }
+    }
+    return commands;
+  }
+
+  private static RefusedException held(String snapshot, HoldRow hold, String cure) {
     return new RefusedException(
         ProblemCode.HELD,
         "snapshot '%s' is held%s%s"
@@ -40,7 +76,7 @@ public final class Holds {
                 snapshot,
                 hold.holder().isEmpty() ? "" : " by " + hold.holder(),
                 hold.reason().isEmpty() ? "" : ": " + hold.reason()),
-        "Release it first: varve snapshot release " + snapshot);
+        cure);
   }
 
   public static HoldView view(String snapshot, HoldRow hold) {

@@ -391,9 +391,7 @@ final class DisksImpl implements Disks {
           "Delete them first, or delete the disk with them (--with-snapshots).");
     }
     Holds.requireFree(
-        parts.context(),
-        found.address(),
-        parts.context().read(tx -> tx.snapshots(found.disk().id())));
+        parts.context(), found, parts.context().read(tx -> tx.snapshots(found.disk().id())));
     return snapshots;
   }
 

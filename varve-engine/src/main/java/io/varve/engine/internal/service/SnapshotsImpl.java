@@ -373,7 +373,7 @@ final class SnapshotsImpl implements Snapshots {
             .map(each -> known.get(Resolver.snapshotName(each)))
             .filter(Objects::nonNull)
             .toList();
-    Holds.requireFree(parts.context(), found.address(), rows);
+    Holds.requireFree(parts.context(), found, rows);
   }
 
   @Override
@@ -386,7 +386,7 @@ final class SnapshotsImpl implements Snapshots {
             snapshot,
             found -> {
               SnapshotRow row = requireStorage(found, snapshot);
-              Holds.requireFree(parts.context(), found.address(), List.of(row));
+              Holds.requireFree(parts.context(), found, List.of(row));
               parts.label().hold(found.site(), found.disk().family(), row, holder, reason);
               HoldRow made = parts.context().read(tx -> tx.hold(row.id())).orElseThrow();
               return Holds.view(found.address() + "@" + row.name(), made);
