@@ -9,6 +9,7 @@ import io.varve.engine.model.UpkeepEvent;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,11 @@ public interface Schedules {
 
   /// All schedules, those of pools first.
   List<ScheduleView> list();
+
+  /// The addresses of the disks that a schedule snapshots at least daily.
+  default Set<String> dailyDisks() {
+    return Set.of();
+  }
 
   /// One line for each pool or schedule that [#list] omits because it cannot be read.
   default List<String> unreadable() {

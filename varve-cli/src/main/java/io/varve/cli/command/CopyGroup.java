@@ -56,7 +56,8 @@ final class CopyGroup {
         "snapshotted first; the disks of a VM are sent from one atomic snapshot.",
         "",
         "A replica follows its source through reverts and renames. Snapshots that were",
-        "sent before a revert stay on the receiver.",
+        "sent before a revert stay on the receiver. Only the current branch is sent; the",
+        "output names the snapshots that this leaves out.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -106,6 +107,9 @@ final class CopyGroup {
                 public void sent(CopyOutcome outcome) {
                   lines.add(outcome.disk() + ": " + describe(session, outcome, place));
                   outcome.warnings().forEach(warning -> lines.add("  note: " + warning));
+                  if (!outcome.omitted().isEmpty()) {
+                    lines.add("  note: " + omitted(outcome.omitted()));
+                  }
                   shapes.add(shape(outcome, place));
                   jobs.addAll(outcome.jobs());
                 }
@@ -119,17 +123,22 @@ final class CopyGroup {
                   }
                 }
               });
+      List<String> limits = List.of();
       if (follow) {
         session.varve().copies().follow(what, place.toString(), true);
         lines.add("'varve upkeep' updates the replicas from now on");
+        limits = LayerLimitWarnings.ofFollowed(session, disks);
       }
       if (shapes.isEmpty()
           && failures.values().stream().map(VarveException::reason).distinct().count() == 1) {
+        LayerLimitWarnings.print(session, limits);
         throw failures.values().iterator().next();
       }
       List<Shapes.Shape> failed = new ArrayList<>();
       failures.forEach((disk, why) -> failed.add(failure("disk", disk, why)));
-      session.answer(Shapes.list("copies", shapes).with("failed", failed), lines);
+      session.answer(
+          Shapes.list("copies", shapes).with("failed", failed).with("warnings", limits), lines);
+      LayerLimitWarnings.print(session, limits);
       LeftJobs.run(session, jobs, false);
       if (!failures.isEmpty()) {
         session.exitWith(ExitCode.ERROR);
@@ -143,6 +152,10 @@ final class CopyGroup {
         .with("code", why.code().name())
         .with("reason", why.reason())
         .with("cure", why.cure());
+  }
+
+  private static String omitted(List<String> snapshots) {
+    return "not replicated (not on the current branch): @" + String.join(", @", snapshots);
   }
 
   static String describe(Session session, CopyOutcome outcome, CopyPlace place) {
@@ -176,7 +189,9 @@ final class CopyGroup {
         .with("jobs", Shapes.ids(outcome.jobs()))
         .with("snapshot", outcome.snapshot())
         .with("upToDate", outcome.upToDate())
-        .with("warnings", outcome.warnings());
+        .with("warnings", outcome.warnings())
+        .with("problem", outcome.problem())
+        .with("omitted", outcome.omitted());
   }
 
   /// Receives disks.
@@ -252,6 +267,10 @@ final class CopyGroup {
         if (copy.problem() != null) {
           problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
         }
+        if (!copy.omitted().isEmpty()) {
+          problems.add(
+              "note: %s to %s: %s".formatted(copy.disk(), copy.to(), omitted(copy.omitted())));
+        }
       }
       List<Shapes.Shape> skipped = new ArrayList<>();
       unreadable.forEach((pool, why) -> {
@@ -265,6 +284,8 @@ final class CopyGroup {
           "no replicas yet: varve disk send DISK HOST:POOL");
       if (!session.script()) {
         session.also(problems);
+      } else {
+        problems.forEach(session::note);
       }
     }
   }
@@ -277,7 +298,8 @@ final class CopyGroup {
         .with("last", copy.last() == null ? null : copy.last().toString())
         .with("behind", copy.behind())
         .with("problem", copy.problem())
-        .with("follows", copy.following());
+        .with("follows", copy.following())
+        .with("omitted", copy.omitted());
   }
 
   /// Forgets a replica.

@@ -81,14 +81,20 @@ final class CopyUpkeep {
       implements Copies.Listener {
     @Override
     public void sent(CopyOutcome outcome) {
-      // Otherwise the disk waits for its next scheduled snapshot, and nothing was due.
-      if (!outcome.sent().isEmpty() || outcome.upToDate()) {
+      String problem = outcome.problem();
+      // Otherwise the disk waits for its next scheduled snapshot, or its replica did not follow.
+      if (!outcome.sent().isEmpty() || (outcome.upToDate() && problem == null)) {
         Kind kind = outcome.sent().isEmpty() ? Kind.UNCHANGED : Kind.COPIED;
         String text = CopyGroup.describe(session, outcome, place);
         events.accept(
             new UpkeepEvent(kind, outcome.disk(), outcome.sent(), text, "", 0, outcome.jobs()));
       }
-      outcome.warnings().forEach(warning -> events.accept(note(outcome.disk(), warning)));
+      for (String warning : outcome.warnings()) {
+        events.accept(
+            warning.equals(problem)
+                ? failure(outcome.disk(), place.toString(), warning, "")
+                : note(outcome.disk(), warning));
+      }
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.image.words.ShellWord;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /// Warns before a libvirt VM reaches the limit on the layers of a disk.
@@ -30,6 +31,18 @@ final class LayerLimitWarnings {
                       case DISK -> each.disk();
                       case VM -> each.vm();
                     }));
+  }
+
+  /// For `disk send --follow`: the disks that the limit applies to, unless a schedule provides
+  /// their snapshots.
+  static List<String> ofFollowed(Session session, List<String> disks) {
+    Set<String> scheduled = session.varve().schedules().dailyDisks();
+    return session.varve().vms().layerCounts().stream()
+        .filter(each -> disks.contains(each.disk()) && !scheduled.contains(each.disk()))
+        .map(each ->
+            "While VM %s runs, every upkeep adds a layer to %s, unless it has a daily schedule (varve schedule set %2$s --keep 7d). %s"
+                .formatted(each.vm(), each.disk(), text(each)))
+        .toList();
   }
 
   private static List<String> warnings(Session session, Predicate<VmLayerCount> wanted) {

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 /// @param snapshot name of the snapshot that the replica was updated to; null if the disk has none
 /// @param upToDate that snapshot was taken by this run, or the disk is proved unchanged since
 /// @param warnings what was left out or done differently, one sentence each
+/// @param problem why the replica was not moved to `snapshot`, or null; also one of the warnings
+/// @param omitted names of the snapshots that the replica lacks and will not get, because they are
+///   not on the disk's current branch
 public record CopyOutcome(
     String disk,
     @Nullable String copy,
@@ -27,7 +30,9 @@ public record CopyOutcome(
     List<UUID> jobs,
     @Nullable String snapshot,
     boolean upToDate,
-    List<String> warnings) {
+    List<String> warnings,
+    @Nullable String problem,
+    List<String> omitted) {
   public CopyOutcome(
       String disk,
       @Nullable String copy,
@@ -46,6 +51,8 @@ public record CopyOutcome(
         jobs,
         sent.isEmpty() ? base : sent.getLast(),
         false,
+        List.of(),
+        null,
         List.of());
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.engine.model;
 
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// A replica of a disk, as the sender has recorded it.
@@ -14,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 ///   unless the replica is on the disk's current snapshot
 /// @param problem why the last attempt failed, or null
 /// @param following upkeep updates it on every run
+/// @param omitted names of the snapshots that the replica lacks and will not get, because they are
+///   not on the disk's current branch
 public record CopyView(
     String disk,
     String to,
@@ -21,4 +24,16 @@ public record CopyView(
     @Nullable Instant last,
     int behind,
     @Nullable String problem,
-    boolean following) {}
+    boolean following,
+    List<String> omitted) {
+  public CopyView(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean following) {
+    this(disk, to, base, last, behind, problem, following, List.of());
+  }
+}

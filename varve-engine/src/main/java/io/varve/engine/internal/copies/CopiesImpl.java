@@ -101,12 +101,14 @@ public final class CopiesImpl implements Copies {
     for (Note note : book.all(site)) {
       DiskRow disk = book.disk(note);
       if (disk != null) {
-        views.add(view(new Resolver.Found(site, disk).address(), note, followed));
+        views.add(view(new Resolver.Found(site, disk), note, followed));
       }
     }
   }
 
-  private CopyView view(String disk, Note note, List<Followed> followed) {
+  private CopyView view(Resolver.Found found, Note note, List<Followed> followed)
+      throws IOException {
+    String disk = found.address();
     History history = History.of(varve, DiskAddress.parseDisk(disk));
     SnapshotView base = history.find(Note.uuid(note.text("base")));
     List<SnapshotView> missing = new ArrayList<>(history.currentBranch());
@@ -121,7 +123,8 @@ public final class CopiesImpl implements Copies {
         note.time("last"),
         current ? 0 : Math.max(1, missing.size()),
         problem.isEmpty() ? null : problem,
-        isFollowed(followed, disk, note.text("to")));
+        isFollowed(followed, disk, note.text("to")),
+        book.omitted(found, history, CopyBook.received(note, history)));
   }
 
   private static boolean isFollowed(List<Followed> followed, String disk, String to) {

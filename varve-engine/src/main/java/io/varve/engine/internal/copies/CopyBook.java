@@ -17,9 +17,13 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The sender's records of its replicas, in the notes of the source's pool.
@@ -27,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// | kind | id | values |
 /// |---|---|---|
 /// | `copy` | disk id and destination | `disk`, `to`, `name` of the replica, `base`: the snapshot
-///   sent last, `pending` while the replica is not on it, `last`, `problem` |
+///   sent last, `pending` while the replica is not on it, `others`: the replicated snapshots that
+///   are not its ancestors, `last`, `problem` |
 /// | `snapshot` | snapshot id | `copy` if it was taken for replication; `disk`, `name` |
 final class CopyBook {
   private static final String COPY = NotesFile.COPY;
@@ -87,16 +92,19 @@ final class CopyBook {
 
   /// Records that the receiver has a snapshot.
   ///
+  /// @param others the snapshots that it also has, except the ancestors of `base`
   /// @param current the replica has been moved to it
   void replicated(
       Resolver.Found disk,
       String to,
       String name,
       UUID base,
+      List<UUID> others,
       boolean current,
       @Nullable String problem)
       throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());
+    String ids = others.stream().map(UUID::toString).collect(Collectors.joining(","));
     change(
         disk,
         to,
@@ -104,9 +112,34 @@ final class CopyBook {
         note ->
             note.with("name", name)
                 .with("base", base)
+                .with("others", ids.isEmpty() ? null : ids)
                 .with("pending", current ? null : "yes")
                 .with("last", now)
                 .with("problem", problem));
+  }
+
+  /// The snapshots that a record shows the receiver to have.
+  static Set<UUID> received(Note record, History history) {
+    Set<UUID> ids = new HashSet<>();
+    history.upTo(history.find(Note.uuid(record.text("base")))).forEach(view -> ids.add(view.id()));
+    String others = record.text("others");
+    history.all().stream()
+        .map(SnapshotView::id)
+        .filter(id -> others.contains(id.toString()))
+        .forEach(ids::add);
+    return ids;
+  }
+
+  /// The names of the snapshots on other branches than the current one that the receiver lacks.
+  /// Those that were taken only to be replicated do not count.
+  List<String> omitted(Resolver.Found disk, History history, Set<UUID> received)
+      throws IOException {
+    List<SnapshotView> omitted = new ArrayList<>(history.besides(history.current()));
+    omitted.removeIf(view -> received.contains(view.id()));
+    if (!omitted.isEmpty()) {
+      omitted.removeAll(temporary(disk, omitted));
+    }
+    return omitted.stream().map(SnapshotView::name).toList();
   }
 
   void renamed(Resolver.Found disk, String to, String name) throws IOException {
@@ -156,6 +189,12 @@ final class CopyBook {
 
   boolean isScheduled(Resolver.Found disk, SnapshotView snapshot) throws IOException {
     return hasFlag(notes(disk).read(), snapshot, "scheduled");
+  }
+
+  /// When a snapshot was taken. For a received one, `created` is the time of its arrival.
+  Instant taken(Resolver.Found disk, SnapshotView snapshot) throws IOException {
+    Instant recorded = notes(disk).read().get(SNAPSHOT, snapshot.id()).time("at");
+    return recorded == null ? snapshot.created() : recorded;
   }
 
   /// True for a snapshot that no user took.

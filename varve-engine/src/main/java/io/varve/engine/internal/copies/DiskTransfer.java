@@ -15,6 +15,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -36,12 +37,17 @@ final class DiskTransfer {
   private final List<String> warnings = new ArrayList<>();
   private final List<String> sent = new ArrayList<>();
 
+  /// The snapshots that the replica has, by their ids here.
+  private final Set<UUID> received = new HashSet<>();
+
   private String name;
+  private History history = new History(List.of(), null);
+  private List<String> omitted = List.of();
+  private @Nullable String problem;
   private Sender.Listing listing = Sender.Listing.NONE;
   private @Nullable SnapshotView head;
   private @Nullable String common;
   private @Nullable String copy;
-  private boolean stuck;
   private long sentBytes;
   private long resumedBytes;
 
@@ -72,6 +78,7 @@ final class DiskTransfer {
         new ReplicaLookup(parts.context(), sender, disk, to, warnings).find(name);
     name = target.name();
     listing = target.listing();
+    received.addAll(listing.snapshots().keySet());
   }
 
   /// True if the replica can follow only through a new snapshot. An older receiver moves a replica
@@ -80,9 +87,9 @@ final class DiskTransfer {
     if (sender.supports(Wire.FOLLOWS)) {
       return false;
     }
-    History history = History.of(varve, address());
-    SnapshotView current = history.current();
-    SnapshotView position = history.find(listing.newest());
+    History now = History.of(varve, address());
+    SnapshotView current = now.current();
+    SnapshotView position = now.find(listing.newest());
     return current != null
         && position != null
         && listing.has(current.id())
@@ -92,10 +99,11 @@ final class DiskTransfer {
   /// @param newest the snapshot that the replica is to be moved to; null if the disk has none
   void send(@Nullable SnapshotView newest) throws IOException {
     head = newest;
+    history = History.of(varve, address());
+    omitted = book.omitted(disk, history, received);
     if (newest == null) {
       return;
     }
-    History history = History.of(varve, address());
     List<SnapshotView> branch = history.upTo(newest);
     int known = branch.size() - 1;
     while (known >= 0 && !listing.has(branch.get(known).id())) {
@@ -103,9 +111,9 @@ final class DiskTransfer {
     }
     common = known < 0 ? null : branch.get(known).name();
     List<SnapshotView> missing = branch.subList(known + 1, branch.size());
-    Sender.Base base = known < 0 ? baseOffBranch(history) : Sender.Base.of(branch.get(known));
+    Sender.Base base = known < 0 ? baseOffBranch() : Sender.Base.of(branch.get(known));
     if (!sender.supports(Wire.FOLLOWS) && listing.exists()) {
-      base = baseForOlderReceiver(history, branch, base, !missing.isEmpty());
+      base = baseForOlderReceiver(branch, base, !missing.isEmpty());
     }
     for (SnapshotView next : missing) {
       take(base, next);
@@ -115,9 +123,12 @@ final class DiskTransfer {
 
   private void take(Sender.@Nullable Base base, SnapshotView next) throws IOException {
     Sender.Sent done =
-        sender.take(new Sender.Step(name, source, base, next, book.isAutomatic(disk, next)));
+        sender.take(
+            new Sender.Step(
+                name, source, base, next, book.taken(disk, next), book.isAutomatic(disk, next)));
     copy = done.snapshot();
     sent.add(next.name());
+    received.add(next.id());
     sentBytes += done.sentBytes();
     resumedBytes += done.resumedBytes();
     if (!done.snapshot().endsWith("@" + next.name())) {
@@ -126,12 +137,12 @@ final class DiskTransfer {
               .formatted(next.name(), done.snapshot()));
     }
     // An interrupted run resumes from here.
-    record(next, false, null);
+    record(next, false);
   }
 
   /// The base if no snapshot of the current branch has been replicated: one on an abandoned branch,
   /// or one of the disk that this is a fast clone of. Null to send the whole disk.
-  private Sender.@Nullable Base baseOffBranch(History history) throws IOException {
+  private Sender.@Nullable Base baseOffBranch() throws IOException {
     for (UUID id : listing.snapshots().sequencedKeySet().reversed()) {
       SnapshotView abandoned = history.find(id);
       if (abandoned != null) {
@@ -205,7 +216,7 @@ final class DiskTransfer {
   /// An older receiver moves a replica only if a stream starts from the snapshot that the replica
   /// is on. So after a revert, the stream starts from the abandoned branch.
   private Sender.@Nullable Base baseForOlderReceiver(
-      History history, List<SnapshotView> branch, Sender.@Nullable Base base, boolean sends) {
+      List<SnapshotView> branch, Sender.@Nullable Base base, boolean sends) {
     SnapshotView position = history.find(listing.newest());
     boolean atBase = base != null && base.id().equals(listing.newest());
     boolean follows = atBase || (sends && position != null);
@@ -218,7 +229,9 @@ final class DiskTransfer {
           "the receiver runs an older Varve that cannot move a replica to another branch, so '%s' may show an older state; upgrade it, or revert the replica to @%s before you restore it"
               .formatted(name, branch.getLast().name()));
     }
-    stuck = !follows;
+    if (!follows) {
+      problem = warnings.getLast();
+    }
     return sends && position != null ? Sender.Base.of(position) : base;
   }
 
@@ -228,12 +241,11 @@ final class DiskTransfer {
       return;
     }
     if (!sender.supports(Wire.FOLLOWS)) {
-      record(newest, !stuck, stuck ? "the receiver's older Varve did not move the replica" : null);
+      record(newest, problem == null);
       return;
     }
     UUID before = book.base(disk, to);
     Sender.Head result = sender.head(name, newest.id(), source);
-    String problem = null;
     if (!result.moved()) {
       problem =
           "the replica was changed on the receiver and stays as it is; to discard those changes,"
@@ -243,12 +255,13 @@ final class DiskTransfer {
     } else if (sent.isEmpty() && before != null && !before.equals(newest.id())) {
       warnings.add("moved the replica to @" + newest.name());
     }
-    record(newest, result.moved(), problem);
+    record(newest, result.moved());
   }
 
-  private void record(SnapshotView base, boolean current, @Nullable String problem)
-      throws IOException {
-    book.replicated(disk, to, name, base.id(), current, problem);
+  private void record(SnapshotView base, boolean current) throws IOException {
+    List<UUID> others =
+        history.besides(base).stream().map(SnapshotView::id).filter(received::contains).toList();
+    book.replicated(disk, to, name, base.id(), others, current, problem);
     ReplicaHolds.update(parts, address());
   }
 
@@ -265,6 +278,8 @@ final class DiskTransfer {
         jobs,
         newest == null ? null : newest.name(),
         upToDate,
-        List.copyOf(warnings));
+        List.copyOf(warnings),
+        problem,
+        omitted);
   }
 }

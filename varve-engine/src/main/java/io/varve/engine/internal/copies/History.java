@@ -6,8 +6,10 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotView;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +40,12 @@ record History(List<SnapshotView> all, @Nullable SnapshotView current) {
 
   List<SnapshotView> currentBranch() {
     return upTo(current);
+  }
+
+  /// The snapshots that are neither `newest` nor one of its ancestors.
+  List<SnapshotView> besides(@Nullable SnapshotView newest) {
+    Set<SnapshotView> branch = new HashSet<>(upTo(newest));
+    return all.stream().filter(view -> !branch.contains(view)).toList();
   }
 
   @Nullable SnapshotView find(@Nullable UUID id) {

@@ -40,6 +40,7 @@ final class ReplicationRun implements Copies.Run {
   private final Map<String, SourceSnapshots.Selection> selections = new HashMap<>();
 
   private @Nullable List<VmView> vms;
+  private @Nullable Set<String> dailyDisks;
 
   /// @param selected addresses of all disks that the run replicates
   ReplicationRun(Parts parts, Varve varve, List<String> selected, Copies.Snapshotting policy) {
@@ -121,6 +122,20 @@ final class ReplicationRun implements Copies.Run {
       vms = varve.vms().list();
     }
     return vms;
+  }
+
+  /// The run's policy for one group. Received snapshots count as scheduled ones, and so may those
+  /// of a schedule that has ended, so only a schedule that is in force is waited for.
+  private Copies.Snapshotting policy(SourceGroup group) {
+    if (policy != Copies.Snapshotting.UNLESS_SCHEDULED) {
+      return policy;
+    }
+    if (dailyDisks == null) {
+      dailyDisks = varve.schedules().dailyDisks();
+    }
+    return dailyDisks.containsAll(group.disks().stream().map(Resolver.Found::address).toList())
+        ? policy
+        : Copies.Snapshotting.IF_CHANGED;
   }
 
   /// How many other disks a disk is backed by.
@@ -214,7 +229,7 @@ final class ReplicationRun implements Copies.Run {
       SourceSnapshots.Selection known = selections.get(key());
       if (known == null) {
         boolean force = transfers.values().stream().anyMatch(DiskTransfer::needsNewSnapshot);
-        known = snapshots.select(policy, force);
+        known = snapshots.select(policy(group), force);
         selections.put(key(), known);
       }
       return known;

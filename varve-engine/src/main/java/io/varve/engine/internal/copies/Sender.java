@@ -15,6 +15,7 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
@@ -152,9 +153,15 @@ final class Sender implements Copies.Connection {
   /// One snapshot to send.
   ///
   /// @param base null to send the whole disk
+  /// @param taken the time that the receiver's retention goes by
   /// @param automatic the receiver's retention may delete it
   record Step(
-      String replica, SourceId source, @Nullable Base base, SnapshotView next, boolean automatic) {
+      String replica,
+      SourceId source,
+      @Nullable Base base,
+      SnapshotView next,
+      Instant taken,
+      boolean automatic) {
     private Object baseId() {
       return base == null ? Wire.NONE : base.id;
     }
@@ -191,7 +198,7 @@ final class Sender implements Copies.Connection {
                   step.baseId(),
                   known,
                   step.automatic ? "scheduled" : "kept",
-                  step.next.created(),
+                  step.taken,
                   step.next.name(),
                   base == null ? "" : base.cloned,
                   step.source);

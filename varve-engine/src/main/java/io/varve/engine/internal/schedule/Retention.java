@@ -170,7 +170,7 @@ final class Retention {
     return times;
   }
 
-  private static Duration period(Cadence every) {
+  static Duration period(Cadence every) {
     return every.unit().getDuration().multipliedBy(every.count());
   }
 }

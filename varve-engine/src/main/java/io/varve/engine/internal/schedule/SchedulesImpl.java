@@ -21,6 +21,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -31,6 +32,7 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Schedules, and the descriptions and expiry times of snapshots.
@@ -96,6 +98,18 @@ public final class SchedulesImpl implements Schedules {
       place.file.change(all -> all.remove(PoolNotes.SCHEDULE, place.id));
       return true;
     });
+  }
+
+  @Override
+  public Set<String> dailyDisks() {
+    return Problems.guard(() ->
+        Units.resolve(context, new PoolNotes(context), varve.vms()).all().stream()
+            .filter(unit -> !unit.schedule().keep().isNone())
+            .filter(unit ->
+                Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
+            .flatMap(unit -> unit.disks().stream())
+            .map(Resolver.Found::address)
+            .collect(Collectors.toSet()));
   }
 
   /// Turns the snapshots of a schedule into manual ones.

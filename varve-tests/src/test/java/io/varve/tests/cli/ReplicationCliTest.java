@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Replication and restore between the pools `main` and `usb` of one home.
+class ReplicationCliTest {
+  @TempDir Path folder;
+  private Instant now = Instant.parse("2026-12-21T10:05:00Z");
+  private Cli varve;
+
+  @BeforeEach
+  void createPools() {
+    varve = new Cli(folder.resolve("home"), Map.of(), () -> now);
+    varve.ok("pool", "create", "main", folder.resolve("main").toString());
+    varve.ok("pool", "create", "usb", folder.resolve("usb").toString());
+    ok("disk create main/shop 1M");
+    write("main/shop", 'A');
+  }
+
+  private Cli.Result ok(String command) {
+    return varve.ok(command.split(" "));
+  }
+
+  private void write(String disk, char value) {
+    ok("disk write %s 0 --pattern %d --length 512".formatted(disk, (int) value));
+  }
+
+  private String read(String disk) {
+    return ok("disk read " + disk + " 0 1").out();
+  }
+
+  /// Runs the commands that a message advises.
+  private void follow(String advice) {
+    String commands = advice.substring(advice.lastIndexOf(": varve ") + 2).strip();
+    for (String command : commands.split("; ", -1)) {
+      ok(command.substring("varve ".length()));
+    }
+  }
+
+  private void deleteOriginal() {
+    ok("copy forget main/shop usb");
+    ok("disk delete main/shop --with-snapshots --yes");
+  }
+
+  @Test
+  void upkeepFailsWhileAReplicaCannotFollow() {
+    ok("disk send main/shop usb --follow");
+    write("usb/shop", 'X');
+    write("main/shop", 'B');
+    assertThat(varve.run("upkeep").code()).isEqualTo(1);
+    assertThat(varve.run("upkeep").code()).as("with nothing left to send").isEqualTo(1);
+    String problem = ok("disk send main/shop usb --json").json().at("/copies/0/problem").asString();
+    follow(problem + " --yes");
+    ok("upkeep");
+    assertThat(read("usb/shop")).isEqualTo("B");
+  }
+
+  @Test
+  void aRestoredDiskWithoutAScheduleIsReplicatedOnEveryUpkeep() {
+    ok("disk send main usb --follow");
+    ok("disk send usb/shop main/back");
+    ok("upkeep");
+    write("main/back", 'B');
+    ok("upkeep");
+    assertThat(read("usb/back")).isEqualTo("B");
+  }
+
+  @Test
+  void replicationWaitsOnlyForAScheduleThatIsInForce() {
+    ok("schedule set main --keep 7d");
+    ok("upkeep");
+    ok("disk send main usb --follow");
+    write("main/shop", 'B');
+    now = now.plus(Duration.ofMinutes(15));
+    String log = ok("upkeep").out();
+    assertThat(read("usb/shop")).as(log).isEqualTo("A");
+    ok("schedule set main/shop --keep none");
+    ok("upkeep");
+    assertThat(read("usb/shop")).isEqualTo("B");
+  }
+
+  @Test
+  void retentionKeepsTheHistoryOfARestoredDisk() {
+    ok("schedule set main --keep 7d");
+    for (char value = 'B'; value <= 'E'; value++) {
+      write("main/shop", value);
+      ok("upkeep");
+      now = now.plus(Duration.ofDays(1));
+    }
+    ok("disk send main/shop usb");
+    ok("disk send usb/shop main/back");
+    ok("upkeep main");
+    assertThat(ok("snapshot find -H main/back").out().lines()).hasSize(4);
+  }
+
+  @Test
+  void snapshotsOnAnAbandonedBranchAreNamedUnlessTheyWereReplicated() {
+    ok("snapshot create main/shop@old");
+    write("main/shop", 'B');
+    ok("snapshot create main/shop@sent");
+    ok("disk send main/shop usb --follow");
+    write("main/shop", 'C');
+    ok("snapshot create main/shop@missed");
+    ok("snapshot revert main/shop@old --yes");
+    for (String command : new String[] {"copy list", "disk send main/shop usb", "copy list"}) {
+      assertThat(ok(command).out()).containsPattern("not replicated[^@]*@missed\n");
+      assertThat(ok(command + " --json").json().at("/copies/0/omitted").toString())
+          .isEqualTo("[\"missed\"]");
+    }
+    Cli.Result upkeep = ok("upkeep");
+    assertThat(upkeep.out() + upkeep.err()).doesNotContain("missed");
+  }
+
+  @Test
+  void aBareNameWarnsOnceItMeansTheReplica() {
+    ok("disk send main/shop usb");
+    assertThat(ok("disk path shop").err()).isEmpty();
+    ok("disk rename main/shop web");
+    assertThat(ok("disk path shop").err()).contains("usb/shop", "replica");
+    ok("disk rename main/web shop");
+    deleteOriginal();
+    assertThat(ok("disk path shop").err()).contains("usb/shop", "replica");
+    assertThat(ok("disk path usb/shop").err()).isEmpty();
+    ok("disk send usb/shop main/back");
+    assertThat(ok("disk path back").err()).isEmpty();
+  }
+
+  @Test
+  void aBareNameNeverPrefersTheBackupToTheRestoredDisk() {
+    ok("disk send main/shop usb");
+    deleteOriginal();
+    ok("disk send usb/shop main");
+    assertThat(varve.run("disk", "path", "shop").err()).contains("in 2 pools", "main/shop");
+  }
+
+  @Test
+  void theAdviceForSendingASnapshotNamesItsDisk() {
+    ok("snapshot create main/shop@s");
+    assertThat(varve.run("disk", "send", "main/shop@s", "usb").err())
+        .contains("without the snapshot: main/shop")
+        .doesNotContain("disk@snapshot");
+  }
+
+  @Test
+  void theAdviceForDeletingAReplicatedDiskEndsItsReplication() {
+    ok("disk send main/shop usb --follow");
+    ok("disk send main/shop usb/second");
+    String delete = "disk delete main/shop --with-snapshots --yes";
+    String advice = varve.run(delete.split(" ")).err();
+    assertThat(advice).contains("varve copy forget main/shop usb");
+    follow(advice);
+    ok(delete);
+    ok("upkeep");
+  }
+}
