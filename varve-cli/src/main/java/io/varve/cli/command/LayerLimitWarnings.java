@@ -40,7 +40,7 @@ final class LayerLimitWarnings {
     return session.varve().vms().layerCounts().stream()
         .filter(each -> disks.contains(each.disk()) && !scheduled.contains(each.disk()))
         .map(each ->
-            "While VM %s runs, every upkeep adds a layer to %s, unless it has a daily schedule (varve schedule set %2$s --keep 7d). %s"
+            "While VM %s runs, every upkeep adds a layer to %s, unless it has a daily schedule (varve schedule set vm:%1$s --keep 7d). %s"
                 .formatted(each.vm(), each.disk(), text(each)))
         .toList();
   }

@@ -26,6 +26,22 @@ class LibvirtLayerLimitIT {
     }
   }
 
+  @Test
+  void followingWithoutAScheduleAnnouncesTheLimit() throws IOException {
+    try (LibvirtDaemon daemon = LibvirtDaemon.start();
+        LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.disk("web");
+      start(bed, 2);
+      bed.cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
+      assertThat(bed.cli.ok("disk", "send", "p/web", "usb").err()).doesNotContain("varve serve");
+      assertThat(bed.cli.ok("disk", "send", "p/web", "usb", "--follow").err())
+          .contains("every upkeep", "varve schedule set vm:web --keep 7d", "varve serve");
+      bed.cli.ok("schedule", "set", "vm:web", "--keep", "7d");
+      assertThat(bed.cli.ok("disk", "send", "p/web", "usb", "--follow").err())
+          .doesNotContain("every upkeep");
+    }
+  }
+
   private static void usualLimit(LibvirtBed bed) throws IOException {
     start(bed, 200);
     bed.cli.ok("snapshot", "delete", "web@s1", "--yes", "--grace", "0");
