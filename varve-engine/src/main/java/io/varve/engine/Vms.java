@@ -38,6 +38,10 @@ public interface Vms {
 
   VmView show(String name);
 
+  /// Completes or rolls back interrupted operations on all VMs, as each operation on a VM does
+  /// first. [#show] and [#list] only report them, and may lack the disks of such a VM.
+  default void recover() {}
+
   /// One entry for each disk in a virtual pool that a libvirt VM opens as a file. VMs that cannot
   /// be reached have none; [#list] reports them.
   default List<VmLayerCount> layerCounts() {

@@ -8,12 +8,17 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -27,6 +32,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -342,6 +348,24 @@ class VmsTest {
 
     assertThat(bed.read("a", 0)).isEqualTo(9);
     assertThat(bed.read("b", 0)).isEqualTo(9);
+  }
+
+  @Test
+  void upkeepCompletesAnInterruptedSnapshotBeforeItListsTheDisksOfAVm() {
+    Keep three = Keep.parse("3");
+    ScheduleSubject shop = bed.varve.schedules().subject("vm:shop");
+    bed.varve.schedules().set(new Schedule(shop, three, Cadence.of(three), 100, false));
+    assertThat(
+            bed.diesBefore(
+                "freeze", varve -> varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN)))
+        .isTrue();
+    vm.write("vda", 0, 9, BLOCK);
+
+    List<UpkeepEvent> events = new ArrayList<>();
+    bed.varve.schedules().run(null, false, events::add);
+
+    assertThat(events).extracting(UpkeepEvent::kind).containsExactly(UpkeepEvent.Kind.TAKEN);
+    assertThat(bed.varve.vms().show("shop").snapshots()).hasSize(2);
   }
 
   /// Varve dies while the VM has some of its new disks, or all of them.

@@ -86,6 +86,7 @@ final class CopyGroup {
     @Override
     void run(Session session) throws Exception {
       CopyPlace place = CopyPlace.parse(to);
+      session.varve().vms().recover();
       List<String> disks = session.varve().copies().disks(what);
       if (disks.isEmpty()) {
         throw new UsageException(

@@ -116,8 +116,7 @@ final class ScheduleGroup {
         lines.add(
             "  next: systemctl enable --now varve-upkeep.timer, or let cron call varve upkeep");
       }
-      List<String> limits =
-          now.keep().isNone() ? List.of() : LayerLimitWarnings.of(session, subject);
+      List<String> limits = now.keep().isNone() ? List.of() : ScheduleWarnings.of(session, subject);
       session.answer(shape(now).with("warnings", limits), lines);
       LayerLimitWarnings.print(session, limits);
     }

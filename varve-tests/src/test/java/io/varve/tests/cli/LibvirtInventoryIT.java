@@ -225,6 +225,37 @@ class LibvirtInventoryIT {
   }
 
   @Test
+  void aServedDiskBesideFilesIsReplicatedAndFailsTheScheduleOfItsVm() throws IOException {
+    define("web", bed.diskXml("web", "vda") + bed.diskXml("logs", "vdb"));
+    cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
+    cli.ok("schedule", "set", "vm:web", "--keep", "3");
+    cli.ok("disk", "send", "vm:web", "usb", "--follow");
+    write("p/logs", "9");
+    try (TypedServer _ = bed.serve("--group", bed.group())) {
+      cli.ok("attach", "p/logs", "--vm", "web");
+
+      Cli.Result upkeep = cli.run("upkeep");
+      assertThat(upkeep.code()).isEqualTo(1);
+      assertThat(upkeep.out()).contains("no snapshot of p/logs", "varve schedule set p/logs");
+      assertThat(firstByte("usb/logs")).isEqualTo(9);
+
+      cli.ok("schedule", "set", "p/logs", "--keep", "3");
+      cli.ok("upkeep");
+    }
+  }
+
+  @Test
+  void aScheduleOnExternalStorageWarnsThatLibvirtNeedsMemory() throws IOException {
+    Path place = Files.createDirectory(bed.folder.resolve("san"));
+    cli.ok("pool", "create", "san", place.toString(), "--kind", "external");
+    cli.ok("disk", "create", "san/db", "4M");
+    define("db", disk(bed.file("san/db"), "vda"));
+
+    assertThat(cli.ok("schedule", "set", "vm:db", "--keep", "3").err())
+        .contains("This schedule fails while VM db runs");
+  }
+
+  @Test
   void aDiskThatOnlyTheStoredDefinitionHasIsNamed() throws IOException {
     define("web", bed.diskXml("web", "vda"));
     bed.start("web");

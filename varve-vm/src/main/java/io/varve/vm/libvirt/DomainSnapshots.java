@@ -45,7 +45,8 @@ final class DomainSnapshots implements InsideSnapshots {
   public SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException {
     throw new VmException(
         "libvirt takes internal snapshots of a running VM only with its memory",
-        "Save the memory too (varve vm snapshot VM@NAME --memory), or shut the VM down first.");
+        "Save the memory too (varve vm snapshot VM@NAME --memory), or shut the VM down first. For"
+            + " scheduled snapshots, move its disks to virtual storage.");
   }
 
   @Override

@@ -17,6 +17,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
@@ -27,6 +28,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /// The pools, disks and VMs that upkeep replicates. They are recorded in the home and never in a
 /// pool, because a record names a host to connect to.
@@ -152,9 +154,14 @@ final class Follows {
   }
 
   private static List<String> disks(VmView vm) {
-    // SourceGroup names the disks that are in no pool.
+    // SourceGroup names the disks that are not in the VM's snapshots.
     List<String> disks =
-        vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().toList();
+        Stream.concat(
+                vm.disks().stream().map(VmDiskView::disk),
+                vm.excluded().stream().map(ExcludedDisk::served))
+            .filter(Objects::nonNull)
+            .distinct()
+            .toList();
     if (disks.isEmpty()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

@@ -60,6 +60,9 @@ final class UpkeepRun {
   /// @param only the pool to work on, or null for all. A VM that has a disk in it is handled with
   ///   its disks in other pools.
   void run(@Nullable PoolSite only) throws IOException {
+    if (!dryRun) {
+      events.attempt("VMs", "interrupted operations were not recovered", varve.vms()::recover);
+    }
     Units units = Units.resolve(context, notes, varve.vms());
     for (Units.Problem problem : units.problems()) {
       if (only == null

@@ -99,7 +99,8 @@ record VmInventory(
                 disk.device(),
                 "file " + disk.file() + ", attached at the next start",
                 disk.writable(),
-                false))
+                false,
+                null))
         .toList();
   }
 
@@ -151,7 +152,12 @@ record VmInventory(
     if (!inPools().isEmpty()) {
       served.forEach(disk ->
           excluded.add(
-              new ExcludedDisk(disk.device(), "disk " + disk.name() + " from varve serve", true)));
+              new ExcludedDisk(
+                  disk.device(),
+                  "disk " + disk.name() + " from varve serve",
+                  true,
+                  true,
+                  disk.name().contains("@") ? null : disk.name())));
     }
     excluded.addAll(remote);
     return excluded;

@@ -100,6 +100,16 @@ final class VmsImpl implements Vms {
   }
 
   @Override
+  public void recover() {
+    Problems.guard(() -> {
+      for (VmBook.Entry entry : runners().book().all()) {
+        disks.settle(entry.name());
+      }
+      return true;
+    });
+  }
+
+  @Override
   public void remove(String name) {
     Problems.guard(() -> {
       runners().book().require(name);
