@@ -77,7 +77,8 @@ final class ServeAction extends Action {
       Runtime.getRuntime().addShutdownHook(hook);
       log(
           session,
-          "serving %s at %s".formatted(Count.of(server.places().list().size(), "disk"), sockets));
+          // Scripts wait for the word "serves".
+          "serves %s at %s".formatted(Count.of(server.places().list().size(), "disk"), sockets));
       server.ready();
       asked.await();
       log(session, "stopping");

@@ -45,4 +45,9 @@ public interface StoredVm {
   default @Nullable String giveBack(GivenDisk disk) throws VmException {
     return null;
   }
+
+  /// Checks that the VM's process is permitted to connect to the server.
+  ///
+  /// @throws VmException if it is not, with the fix
+  default void requireAccess(GivenDisk disk) throws VmException {}
 }

@@ -299,19 +299,15 @@ class LibvirtMatrixIT {
   }
 
   @Test
-  void attachIsRefusedIfQemuMayNotOpenTheSocket() throws IOException {
+  void attachWarnsIfQemuMayNotOpenTheSocket() throws IOException {
     assumeTrue(System.getProperty("user.name").equals("root"), "QEMU must run as another user");
     try (LibvirtBed bed = new LibvirtBed(daemon)) {
       bed.define("web", "<devices>" + bed.diskXml("web", "vda") + "</devices>");
-      String before = bed.stored("web");
       try (TypedServer _ = bed.serve()) {
         Files.setPosixFilePermissions(bed.folder, PosixFilePermissions.fromString("---r-xr-x"));
-        Cli.Result refused = bed.cli.run("attach", "web", "--vm", "web");
 
-        assertThat(refused.code()).isNotZero();
-        assertThat(refused.err()).contains("--group " + bed.group(), bed.folder + "'");
-        assertThat(bed.stored("web")).isEqualTo(before);
-        assertThat(bed.cli.run("detach", "web").code()).as("the export was removed").isNotZero();
+        assertThat(bed.cli.ok("attach", "web", "--vm", "web").err())
+            .contains("warning: VM 'web' cannot start", "--group " + bed.group(), bed.folder + "'");
       }
     }
   }

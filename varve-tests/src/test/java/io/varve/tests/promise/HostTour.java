@@ -120,9 +120,7 @@ final class HostTour {
   }
 
   private void server() throws IOException {
-    // libvirt's QEMU must be allowed to connect, or `attach --vm` has reason to refuse.
-    String group = Files.getAttribute(libvirt.images(), "posix:group").toString();
-    host.serve("small", "--group", group);
+    host.serve("small");
     run("serve --listen " + folder.resolve("second"));
     run("attach main/extra");
     run("attach main/data@two");

@@ -270,6 +270,14 @@ final class LibvirtVm implements RunningVm {
     }
 
     @Override
+    public void requireAccess(GivenDisk disk) throws VmException {
+      answer(() -> {
+        stored.requireAccess(disk);
+        return true;
+      });
+    }
+
+    @Override
     public String take(GivenDisk disk) throws VmException {
       return answer(() -> stored.take(disk));
     }

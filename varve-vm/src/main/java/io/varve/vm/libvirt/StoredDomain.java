@@ -48,14 +48,23 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
-  public String take(GivenDisk given) throws VmException {
+  public void requireAccess(GivenDisk given) throws VmException {
     try {
-      StoredDefinition stored = new StoredDefinition(domain);
-      Definition definition = stored.read();
+      Definition definition = new StoredDefinition(domain).read();
       Optional<QemuUser> user = QemuUser.of(definition, domain.connection().capabilities(), uri);
       if (user.isPresent()) {
         user.get().requireAccess(given.socket());
       }
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
+  public String take(GivenDisk given) throws VmException {
+    try {
+      StoredDefinition stored = new StoredDefinition(domain);
+      Definition definition = stored.read();
       DefinedDisk disk = definition.diskFor(given, domain.now());
       disk.takeFrom(given);
       stored.write(definition);

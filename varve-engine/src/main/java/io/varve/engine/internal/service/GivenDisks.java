@@ -55,10 +55,21 @@ final class GivenDisks {
         throw undefined(vm, served);
       }
       GivenDisk given = given(disk, socket);
-      String device = served ? stored.take(given) : stored.giveBack(given);
+      String device = served ? take(vm, stored, given) : stored.giveBack(given);
       boolean running = runner.vm().state() != VmState.OFF;
       return new DiskHost.Defined(device, running, running && served && !has(runner, given));
     }
+  }
+
+  /// Missing access is a warning, because the server can be restarted before the VM starts.
+  private String take(String vm, StoredVm stored, GivenDisk given) throws VmException {
+    String device = stored.take(given);
+    try {
+      stored.requireAccess(given);
+    } catch (VmException e) {
+      parts.context().warn("VM '%s' cannot start with this disk".formatted(vm), e);
+    }
+    return device;
   }
 
   private static RefusedException undefined(String vm, boolean served) {
@@ -93,7 +104,7 @@ final class GivenDisks {
             null,
             "Its next start needs the options that are printed without --vm.");
       }
-      String device = stored.take(given);
+      String device = take(vm, stored, given);
       if (runner.vm().state() == VmState.OFF) {
         return new DiskHost.Given(device, false, "the VM is off", "Start it.");
       }
