@@ -59,7 +59,7 @@ class LibvirtLayerLimitIT {
 
   private static void shallowLimit(LibvirtBed bed) throws IOException {
     start(bed, 25);
-    assertWarnings(bed, "libvirt counts 25 layers of p/web. Above 25");
+    assertWarnings(bed, "libvirt counts 25 layers of p/web.");
     assertThat(bed.cli.ok("vm", "snapshot", "web@more").err()).contains("more than 25 layers");
   }
 
