@@ -60,6 +60,7 @@ class LayeringTest {
   /// without a name puts the parts together.
   private static final List<String> ROOMS =
       List.of(
+          ".host",
           ".pool",
           ".books",
           ".notes",
