@@ -86,7 +86,7 @@ class LayeringTest {
     "java.sql..", "javax.sql..", "org.sqlite..", "org.jdbi..", "org.flywaydb..", "org.postgresql.."
   };
   private static final String[] HTTP = {
-    "java.net.http..", "com.sun.net.httpserver..", "io.helidon..", "org.apache.hc.."
+    "java.net.http..", "com.sun.net.httpserver..", "org.eclipse.jetty..", "org.apache.hc.."
   };
   private static final String[] LOGGING = {
     "org.slf4j..", "ch.qos.logback..", "java.util.logging.."
