@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
-import io.varve.engine.BusyException;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
@@ -17,7 +15,6 @@ import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestResets;
 import io.varve.server.disk.GuestReverts;
 import io.varve.server.disk.Offers;
-import io.varve.server.disk.PutBacks;
 import io.varve.server.disk.ServedDisks;
 import io.varve.server.http.HttpListener;
 import java.io.Closeable;
@@ -48,7 +45,6 @@ public final class DiskServer implements Closeable {
   private final Path socket;
   private final Upkeep upkeep;
   private final ClientNotes clients;
-  private final PutBacks putBacks;
   private final ServedDisks served;
   private final Locks locks;
 
@@ -60,11 +56,9 @@ public final class DiskServer implements Closeable {
       Path socket,
       Upkeep upkeep,
       ClientNotes clients,
-      PutBacks putBacks,
       ServedDisks served,
       Locks locks) {
     this.clients = clients;
-    this.putBacks = putBacks;
     this.served = served;
     this.locks = locks;
     this.upkeep = upkeep;
@@ -110,15 +104,11 @@ public final class DiskServer implements Closeable {
     for (String word : options.words()) {
       ExportPlaces.offer(varve, offers, word);
     }
-    putBackElsewhere(varve, host.announced(), options);
-    ClientNotes clients = new ClientNotes(options.folder(), options.home());
-    PutBacks putBacks = PutBacks.prepare(varve, clients, options.log());
-    if (putBacks.isEmpty()) {
-      clients.deleteCopies();
-    }
+    ClientNotes clients = new ClientNotes(options.folder());
+    clients.awaitLeft();
     GuestHost guests = GuestHost.of(varve);
     GuestResets resets = new GuestResets(options.folder());
-    ServedDisks served = new ServedDisks(varve, offers, clients, putBacks, resets, disks);
+    ServedDisks served = new ServedDisks(varve, offers, clients, resets, disks);
     NbdServer nbd =
         NbdServer.start(
             ServerOptions.unix(disks)
@@ -143,20 +133,17 @@ public final class DiskServer implements Closeable {
                   commands,
                   verbs));
       host.announce(address(disks));
-      served.beginPutBacks();
       return new DiskServer(
           host,
           places,
           nbd,
           api,
           disks,
-          Upkeep.start(served, places, reverts, putBacks, verbs, options),
+          Upkeep.start(served, places, reverts, verbs, options),
           clients,
-          putBacks,
           served,
           locks);
     } catch (IOException | RuntimeException e) {
-      putBacks.end();
       nbd.close();
       throw e;
     }
@@ -174,33 +161,6 @@ public final class DiskServer implements Closeable {
       GroupPrincipal members =
           disks.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByGroupName(group);
       Files.getFileAttributeView(disks, PosixFileAttributeView.class).setGroup(members);
-    }
-  }
-
-  /// Puts back what clients had written when the last server of this home was killed, where that
-  /// had its sockets in another folder.
-  private static void putBackElsewhere(
-      Varve varve, @Nullable String announced, ServeOptions options) throws IOException {
-    Path last =
-        announced == null
-            ? null
-            : Path.of(announced.substring(ServeLink.SCHEME.length() + 1)).getParent();
-    if (last == null || !Files.isDirectory(last) || ServerLock.isSame(last, options.folder())) {
-      return;
-    }
-    ClientNotes left = new ClientNotes(last, options.home());
-    if (!left.isAnyLeft()) {
-      return;
-    }
-    try (ServerLock _ = ServerLock.take(last, "Stop that server, then retry.")) {
-      if (!PutBacks.prepare(varve, left, options.log()).run()) {
-        throw new BusyException(
-            ProblemCode.BUSY,
-            "the previous server's unflushed writes cannot be replayed yet",
-            "Start the server with its previous directory: varve serve --listen " + last + ".");
-      }
-      // No client reconnects to the old socket.
-      left.forgetAll();
     }
   }
 
@@ -237,11 +197,6 @@ public final class DiskServer implements Closeable {
     served.runJobs(log);
   }
 
-  /// Returns once the writes that a killed server has left are put back, or cannot be.
-  void awaitPutBacks() {
-    putBacks.ended().join();
-  }
-
   /// Where NBD clients connect.
   public Path socket() {
     return socket;
@@ -259,7 +214,6 @@ public final class DiskServer implements Closeable {
   /// server.
   @Override
   public void close() throws IOException {
-    awaitPutBacks();
     upkeep.end();
     clients.serverEnds();
     try (locks;

@@ -3,7 +3,6 @@ package io.varve.server;
 
 import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestReverts;
-import io.varve.server.disk.PutBacks;
 import io.varve.server.disk.ServedDisks;
 import java.io.IOException;
 import java.time.Duration;
@@ -13,15 +12,14 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /// What the server does without being asked: it runs the jobs that wait on layers of served disks,
-/// resets, resumes or thaws guests that a killed program has left, and notes that it lives.
+/// resets, resumes or thaws guests that a killed program has left.
 final class Upkeep {
   private static final Duration JOBS = Duration.ofSeconds(2);
   private static final Duration ALIVE = Duration.ofMillis(250);
 
   private final CountDownLatch ending = new CountDownLatch(1);
 
-  /// For the disks of guests that may come back. A put-back, or a verb of another program, may hold
-  /// one for long.
+  /// For the disks of guests that may come back. A verb of another program, may hold one for long.
   private static final Duration LONGEST_START = Duration.ofSeconds(3);
 
   private final CompletableFuture<Boolean> begun = new CompletableFuture<>();
@@ -51,18 +49,13 @@ final class Upkeep {
       ServedDisks disks,
       ExportPlaces places,
       GuestReverts reverts,
-      PutBacks putBacks,
       RunningVerbs verbs,
       ServeOptions options) {
     Upkeep upkeep = new Upkeep(disks, places, reverts, verbs, options);
-    Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::lives));
+    Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::forgetAbsent));
     upkeep.guests.start();
     upkeep.jobs.start();
-    upkeep
-        .begun
-        .thenCompose(_ -> putBacks.ended())
-        .completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS)
-        .join();
+    upkeep.begun.completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS).join();
     return upkeep;
   }
 

@@ -73,7 +73,6 @@ final class ServerProcess implements Closeable {
                   throw new AssertionError(words);
                 },
                 verbs)) {
-      server.awaitPutBacks();
       System.out.println("ready");
       while (System.in.read() >= 0) {
         Thread.ofPlatform().daemon().start(() -> server.runJobs(System.err::println));

@@ -258,7 +258,7 @@ class LayeringTest {
             .that(are(module))
             .and()
             .haveNameNotMatching(
-                ".*\\.(AtomicFile|AdoptDisks|ImageFiles|LayerDoctor|LayerFiles|LeftCopy"
+                ".*\\.(AtomicFile|AdoptDisks|ImageFiles|LayerDoctor|LayerFiles"
                     + "|ReturnFiles|SetAside|StateFolder|Steps)(\\$.*)?")
             .should()
             .accessTargetWhere(

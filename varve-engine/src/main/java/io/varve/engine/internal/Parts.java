@@ -76,7 +76,6 @@ public record Parts(
     TakeSnapshot takeSnapshot,
     Runners runners,
     Definitions definitions,
-    WaitingClients waiting,
     TakeLiveSnapshot takeLive,
     RevertDisk revert,
     RevertLive revertLive,
@@ -112,14 +111,14 @@ public record Parts(
     Resolver resolver = new Resolver(context);
     Runners runners =
         new Runners(new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context));
-    WaitingClients waiting = new WaitingClients(context, runners);
-    Journal journal = new Journal(context, waiting::requireNone);
+    WaitingClients waiting = new WaitingClients(runners);
+    Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, runners);
     JobRunner jobs =
-        new JobRunner(context, journal, new ChainRefresh(context, runners, definitions), waiting);
+        new JobRunner(context, journal, new ChainRefresh(context, runners, definitions));
     Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners, waiting);
     OpenSessions sessions = new OpenSessions(context);
-    Sources sources = new Sources(context, sessions, waiting);
+    Sources sources = new Sources(context, sessions);
     LayerSpaces spaces = new LayerSpaces(context::now, context.config().home());
     DiskViews diskViews = new DiskViews(context, spaces);
     MergeQueue queue = new MergeQueue(context);
@@ -147,7 +146,6 @@ public record Parts(
             takeSnapshot,
             runners,
             definitions,
-            waiting,
             new TakeLiveSnapshot(context, journal, takeSnapshot, runners),
             revert,
             new RevertLive(context, journal, revert, runners, later),

@@ -16,18 +16,9 @@ import org.jspecify.annotations.Nullable;
 /// [io.varve.engine.VarveException].
 public interface DiskHost {
   /// The server has a file beside its socket for each disk that a client may write to: the id of
-  /// the disk, and this. Its first line is the boot of the host. Where a killed server has left
-  /// one, verbs leave the disk alone until the next server has put it in order. With no further
-  /// line all that was written is in the disk, and a VM may come back to it.
+  /// the disk, and this. Its first line is the boot of the host. With no further line the disk is
+  /// closed, and a VM may come back to it.
   String CLIENTS = ".about";
-
-  /// A second file of that disk, if the next server has failed to put it in order. Verbs leave the
-  /// disk alone then, although a server runs.
-  String OWED = ".owed";
-
-  /// A second file of that disk, while the next server puts it in order. That server listens
-  /// meanwhile, and verbs leave the disk alone.
-  String PUTTING = ".putting";
 
   /// The name of the socket for clients, beside that of the API.
   String NBD_SOCKET = "nbd.sock";
@@ -52,10 +43,6 @@ public interface DiskHost {
   /// The files that disks write to, as their pools have them noted. No file is looked at.
   List<Path> files(List<DiskAddress> disks);
 
-  /// True if a verb on this disk is under way, or was cut short. [#open] of this disk or of a
-  /// relative finishes the latter, and may change this disk's layers.
-  boolean hasUnfinishedVerb(DiskAddress disk);
-
   /// Opens a disk for writing, or a snapshot for reading. Its file is locked as by a VM until the
   /// disk is closed.
   HeldDisk open(DiskAddress source);
@@ -68,7 +55,7 @@ public interface DiskHost {
     RESTING,
     /// A client reads one of its snapshots. A VM may open the disk's file at any time.
     READ,
-    /// It is closed, but a guest may come back to it, or writes are still to be put back.
+    /// It is closed, but a guest may come back to it.
     AWAITED,
     /// Nothing. A VM may open the disk's file at any time.
     NONE

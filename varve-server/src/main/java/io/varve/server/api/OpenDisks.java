@@ -27,7 +27,6 @@ final class OpenDisks {
   Reply list() {
     boolean opening = orders.isOpening();
     boolean beginning = orders.isBeginning();
-    List<String> coming = orders.coming();
     List<Map<String, Object>> all = new ArrayList<>();
     for (DiskOrders.Shown disk : orders.list()) {
       Map<String, Object> fields = new LinkedHashMap<>();
@@ -40,7 +39,7 @@ final class OpenDisks {
       all.add(fields);
     }
     return Reply.json(
-        200, Map.of("disks", all, "opening", opening, "beginning", beginning, "coming", coming));
+        200, Map.of("disks", all, "opening", opening, "beginning", beginning, "coming", List.of()));
   }
 
   Reply order(String what, String body) throws IOException {

@@ -44,9 +44,7 @@ final class OwnOrders implements ServerOrders {
       // Asked first: a disk that is open by then is in the list.
       boolean opening = orders.isOpening();
       boolean beginning = orders.isBeginning();
-      List<String> coming = orders.coming();
-      return new Open(
-          orders.list().stream().map(OwnOrders::disk).toList(), opening, beginning, coming);
+      return new Open(orders.list().stream().map(OwnOrders::disk).toList(), opening, beginning);
     });
   }
 

@@ -44,10 +44,7 @@ final class RemoteOrders implements ServerOrders {
     return new Open(
         disks,
         Boolean.TRUE.equals(open.get("opening")),
-        Boolean.TRUE.equals(open.get("beginning")),
-        open.get("coming") instanceof List<?> coming
-            ? coming.stream().map(String::valueOf).toList()
-            : List.of());
+        Boolean.TRUE.equals(open.get("beginning")));
   }
 
   private static VmException refused(ServerCall.Answer answer) {

@@ -12,7 +12,6 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
-import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -53,8 +52,7 @@ final class ServedVm implements RunningVm {
 
   /// True if the server has just started, and has yet to open a disk of this VM.
   boolean lacksAny() {
-    return own.size() < only.size()
-        && (open.beginning() || !Collections.disjoint(only, open.coming()));
+    return own.size() < only.size() && open.beginning();
   }
 
   @Override

@@ -19,8 +19,7 @@ public interface ServerOrders {
 
   /// @param opening the server was about to open a disk that is not among these
   /// @param beginning it has just started, and opens those of guests that may come back
-  /// @param coming addresses of disks that it opens once they have their unflushed writes back
-  record Open(List<Disk> disks, boolean opening, boolean beginning, List<String> coming) {}
+  record Open(List<Disk> disks, boolean opening, boolean beginning) {}
 
   Open open() throws IOException;
 

@@ -21,7 +21,6 @@ public final class ClientNotes {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
 
   private final Path folder;
-  private final CopyPlaces copies;
 
   /// When the last disk was added to those that are awaited. Guarded by this.
   private long since;
@@ -32,18 +31,8 @@ public final class ClientNotes {
   private volatile boolean ending;
 
   /// @param folder of the server's sockets; best in memory
-  public ClientNotes(Path folder, Path home) {
+  public ClientNotes(Path folder) {
     this.folder = folder;
-    this.copies = new CopyPlaces(folder, home);
-  }
-
-  /// See [CopyPlaces#deleteAll].
-  public void deleteCopies() throws IOException {
-    copies.deleteAll();
-  }
-
-  CopyPlaces copies() {
-    return copies;
   }
 
   /// This start of the host.
@@ -53,10 +42,6 @@ public final class ClientNotes {
 
   Path about(String key) {
     return folder.resolve(key + DiskHost.CLIENTS);
-  }
-
-  Path file(String key, String suffix) {
-    return folder.resolve(key + suffix);
   }
 
   /// The disks that have notes.
@@ -73,16 +58,21 @@ public final class ClientNotes {
     return keys;
   }
 
-  /// True if clients have written what is not in the disk yet.
-  boolean isOwed(String key) throws IOException {
-    Path about = about(key);
-    return Files.exists(about) && Files.readAllLines(about).size() > 1;
+  /// Waits for the clients of the previous server, unless the host has been restarted since.
+  public void awaitLeft() throws IOException {
+    for (String key : keys()) {
+      if (Files.readString(about(key)).startsWith(boot())) {
+        await(key);
+      } else {
+        Files.delete(about(key));
+      }
+    }
   }
 
   /// A client has the disk from now on.
   synchronized void begin(String key) throws IOException {
     awaited.remove(key);
-    Files.writeString(about(key), boot() + "\n");
+    Files.writeString(about(key), boot() + "\nopen\n");
   }
 
   /// All that was written is in the disk, and its clients may come back: verbs that they would not

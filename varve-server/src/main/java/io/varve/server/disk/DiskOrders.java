@@ -72,11 +72,6 @@ public final class DiskOrders {
     return disks.isBeginning();
   }
 
-  /// Disks that open once they have the writes back that a killed server has left.
-  public List<String> coming() {
-    return disks.coming();
-  }
-
   /// @param key of the disk
   /// @param overlay empty, on the layer that the disk writes to
   public record Switch(String key, Path overlay, UUID layer) {}
@@ -117,7 +112,9 @@ public final class DiskOrders {
     try {
       Together.map(
           IntStream.range(0, open.size()).boxed().toList(),
-          i -> next.add(open.get(i).next(switches.get(i).overlay(), switches.get(i).layer())));
+          i ->
+              next.add(
+                  open.get(i).held().next(switches.get(i).overlay(), switches.get(i).layer())));
       beginTogether(open, next);
       Together.each(next, HeldDisk.Next::settle);
     } finally {

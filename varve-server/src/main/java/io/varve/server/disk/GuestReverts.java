@@ -176,7 +176,6 @@ public final class GuestReverts {
   private void giveBack(PendingReset reset, boolean anew) throws IOException {
     if (reset.taken()) {
       for (String key : reset.keys()) {
-        disks.awaitWrites(key);
         notes.end(key);
         if (!anew) {
           disks.keepPlace(key);

@@ -5,9 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.Objects;
-import java.util.UUID;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +21,6 @@ final class OpenDisk {
   private volatile boolean ended;
   private volatile boolean opening;
   private volatile @Nullable HeldDisk held;
-  private volatile @Nullable UnflushedWrites unflushed;
 
   /// Held while the disk is closed, and not while it is opened: that waits for the verb of another
   /// program, which may ask meanwhile what is open.
@@ -75,44 +72,13 @@ final class OpenDisk {
     HeldDisk disk = opener.apply(known.address());
     try {
       if (known.address().snapshot() == null) {
-        unflushed = new UnflushedWrites(known.key(), disk.chain(), notes);
+        notes.begin(known.key());
       }
       return disk;
     } catch (IOException | RuntimeException e) {
       disk.close();
       throw e;
     }
-  }
-
-  /// As [HeldDisk#next]. Once the old layer is durable, its writes need no notes.
-  HeldDisk.Next next(Path overlay, UUID layer) throws IOException {
-    HeldDisk.Next next = held().next(overlay, layer);
-    UnflushedWrites left = unflushed;
-    return left == null ? next : new Noted(next, left, left.snapshotBegins());
-  }
-
-  private record Noted(HeldDisk.Next next, UnflushedWrites left, long turn)
-      implements HeldDisk.Next {
-    @Override
-    public void begin() throws IOException {
-      next.begin();
-    }
-
-    @Override
-    public void settle() throws IOException {
-      next.settle();
-      left.snapshotTaken(turn);
-    }
-
-    @Override
-    public void close() throws IOException {
-      next.close();
-    }
-  }
-
-  /// Null for a snapshot.
-  @Nullable UnflushedWrites unflushed() {
-    return unflushed;
   }
 
   /// Closes it behind the last client. True if that was the last.
@@ -124,10 +90,8 @@ final class OpenDisk {
     synchronized (closing) {
       ended = true;
       held().close();
-      UnflushedWrites left = unflushed;
-      if (left != null) {
-        // Only now: where closing fails, the next server puts back what is left.
-        left.close();
+      if (known.address().snapshot() == null) {
+        notes.end(known.key());
       }
     }
     return true;

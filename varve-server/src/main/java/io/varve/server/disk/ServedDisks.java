@@ -35,7 +35,6 @@ public final class ServedDisks implements Exports {
   private final DiskHost host;
   private final Offers offers;
   private final ClientNotes notes;
-  private final PutBacks putBacks;
   private final GuestResets resets;
   private final KeptPlaces places;
   private final PausedGuests paused;
@@ -46,19 +45,12 @@ public final class ServedDisks implements Exports {
 
   /// @param resets whose disks nobody gets
   /// @param socket where clients ask for disks
-  public ServedDisks(
-      Varve varve,
-      Offers offers,
-      ClientNotes notes,
-      PutBacks putBacks,
-      GuestResets resets,
-      Path socket)
+  public ServedDisks(Varve varve, Offers offers, ClientNotes notes, GuestResets resets, Path socket)
       throws IOException {
     this.processes = new ClientProcesses(socket);
     this.former = new FormerClients(varve, this, processes, socket);
     this.places = new KeptPlaces(varve, this, notes, resets, processes, socket);
     this.paused = new PausedGuests(GuestHost.of(varve), socket, this::use);
-    this.putBacks = putBacks;
     this.resets = resets;
     this.notes = notes;
     this.varve = varve;
@@ -80,7 +72,6 @@ public final class ServedDisks implements Exports {
   @Override
   public Opened open(String name, Peer peer) throws IOException {
     DiskHost.Known known = find(name);
-    awaitWrites(known.key());
     if (resets.keeps(known.key())) {
       long size = varve.disks().show(known.address().diskOnly()).size();
       return new Opened(deadEnd(known.key()), new DeadEnd(size));
@@ -157,19 +148,8 @@ public final class ServedDisks implements Exports {
     return new MeteredExport(
         ChainExport.shared(disk.held().chain(), readOnly),
         disk.meter(),
-        disk.unflushed(),
         disk.known().address().toString(),
         () -> leave(disk));
-  }
-
-  /// Begins to put back the writes that a killed server has left; see [PutBacks].
-  public void beginPutBacks() {
-    putBacks.begin(places::keepFromLastServer);
-  }
-
-  /// Returns once the put-back of this disk has ended, if it has one.
-  void awaitWrites(String key) {
-    putBacks.await(key);
   }
 
   /// Keeps disks for guests that may come back; see [KeptPlaces].
@@ -182,13 +162,7 @@ public final class ServedDisks implements Exports {
     return !places.isReady();
   }
 
-  /// See [PutBacks#coming()].
-  List<String> coming() {
-    return putBacks.coming();
-  }
-
   void keepPlace(String key) throws IOException {
-    awaitWrites(key);
     places.keep(key);
   }
 
@@ -239,15 +213,9 @@ public final class ServedDisks implements Exports {
     }
   }
 
-  /// Notes that the server lives; often, see [LeftWrites].
-  public void lives() throws IOException {
+  /// Stops waiting for clients that have not reconnected in time.
+  public void forgetAbsent() throws IOException {
     notes.forgetAbsent();
-    for (OpenDisk disk : open.values()) {
-      UnflushedWrites unflushed = disk.unflushed();
-      if (unflushed != null) {
-        unflushed.lives();
-      }
-    }
   }
 
   /// Runs the jobs that wait on layers of served disks.

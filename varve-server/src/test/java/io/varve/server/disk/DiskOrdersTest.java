@@ -40,15 +40,10 @@ class DiskOrdersTest {
     Path socket = folder.resolve("nbd");
     try (Varve varve = Varve.open(EngineConfig.of(folder, new MemoryCatalog()))) {
       varve.pools().create(PoolSpec.virtual("p", folder.resolve("p")));
-      ClientNotes notes = new ClientNotes(folder, folder);
+      ClientNotes notes = new ClientNotes(folder);
       ServedDisks disks =
           new ServedDisks(
-              varve,
-              Offers.read(folder.resolve("served")),
-              notes,
-              PutBacks.prepare(varve, notes, System.err::println),
-              new GuestResets(folder),
-              socket);
+              varve, Offers.read(folder.resolve("served")), notes, new GuestResets(folder), socket);
       DiskOrders.Switch a = prepare(varve, disks, "a");
       DiskOrders.Switch b = prepare(varve, disks, "b");
       DiskOrders.Switch c = prepare(varve, disks, "c");

@@ -34,7 +34,7 @@ class OpenDiskTest {
         };
     DiskHost.Known known = new DiskHost.Known(DiskAddress.parse("p/a"), "key");
     Path nowhere = Path.of("/nowhere");
-    OpenDisk disk = new OpenDisk(opener, known, new DiskMeter(), new ClientNotes(nowhere, nowhere));
+    OpenDisk disk = new OpenDisk(opener, known, new DiskMeter(), new ClientNotes(nowhere));
     Thread client =
         Thread.ofPlatform()
             .start(() -> {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
-import io.varve.engine.BusyException;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
@@ -17,7 +15,6 @@ import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CompactionPlan.DeepDisk;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DoctorReport;
@@ -88,10 +85,6 @@ public final class Doctor {
     List<Ailments.Finding> behind;
     PoolLocks locks = parts.context().locks();
     try (PoolLocks.Held _ = spec.fix() ? locks.wholePool(site) : locks.wholePoolToLook(site)) {
-      if (awaitsServer() && spec.fix()) {
-        // The unflushed writes lie in clusters that a repair would free.
-        return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
-      }
       journal();
       SetAside aside = new SetAside(site);
       LayerDoctor files = new LayerDoctor(parts.context(), site, spec, found, aside);
@@ -159,21 +152,6 @@ public final class Doctor {
               + site.row().name()
               + " --compact-depth N.");
     }
-  }
-
-  private boolean awaitsServer() throws IOException {
-    for (DiskRow disk : parts.context().read(tx -> tx.disksOfPool(site.row().id()))) {
-      try {
-        parts.waiting().requireNone(List.of(disk.id()));
-      } catch (BusyException e) {
-        found.report(
-            Kind.AWAITS_SERVER,
-            null,
-            "disk %s: %s".formatted(new Resolver.Found(site, disk).address(), e.reason()),
-            e.cure() + " Nothing in this pool is repaired until then.");
-      }
-    }
-    return found.has(Kind.AWAITS_SERVER);
   }
 
   private void journal() {

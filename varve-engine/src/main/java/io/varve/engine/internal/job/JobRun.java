@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.job;
 
-import io.varve.engine.BusyException;
 import io.varve.engine.catalog.JobRow;
-import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
-import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
-import io.varve.engine.model.NodeRole;
 import java.io.IOException;
 import java.time.InstantSource;
 import java.time.LocalTime;
@@ -29,7 +24,6 @@ public final class JobRun {
 
   private final Context context;
   private final Journal journal;
-  private final WaitingClients waiting;
   private final PoolSite site;
   private final boolean atAnyTime;
   private final JobRate rate;
@@ -40,16 +34,9 @@ public final class JobRun {
   private long checkedAt;
   private long uncheckedBytes;
 
-  JobRun(
-      Context context,
-      Journal journal,
-      WaitingClients waiting,
-      PoolSite site,
-      JobRow row,
-      boolean atAnyTime) {
+  JobRun(Context context, Journal journal, PoolSite site, JobRow row, boolean atAnyTime) {
     this.context = context;
     this.journal = journal;
-    this.waiting = waiting;
     this.site = site;
     this.row = row;
     this.atAnyTime = atAnyTime;
@@ -88,29 +75,6 @@ public final class JobRun {
     try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
       journal.recover(site, family);
       return step.run();
-    }
-  }
-
-  /// A killed server may have noted writes in a layer that a snapshot has frozen since the job
-  /// began. So a job asks again before it takes further layers.
-  ///
-  /// @throws JobWaitException if clients of a killed server wait for a disk of the family
-  public void requireNoWaitingClient() throws IOException {
-    try {
-      waiting.requireNoneOf(row.family());
-    } catch (BusyException e) {
-      throw JobWaitException.forServer(Problems.reason(e));
-    }
-  }
-
-  /// The same for a layer that the job has just locked: the kill may have freed that very lock.
-  public void requireNoWaitingClient(LayerRow locked) throws IOException {
-    try {
-      if (locked.role() == NodeRole.ACTIVE) {
-        waiting.requireNoneOfLocked(locked.disk());
-      }
-    } catch (BusyException e) {
-      throw JobWaitException.forServer(Problems.reason(e));
     }
   }
 

@@ -17,7 +17,6 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.ChainRefresh;
 import io.varve.engine.internal.vm.ServerUse;
-import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageInUseException;
@@ -47,16 +46,13 @@ public final class JobRunner {
   private final Context context;
   private final Journal journal;
   private final ChainRefresh refresh;
-  private final WaitingClients waiting;
   private final Map<String, JobKind> kinds = new HashMap<>();
 
   /// @param refresh told when a job has changed the chains of a family
-  /// @param waiting for disks whose layers stay as they are
-  public JobRunner(Context context, Journal journal, ChainRefresh refresh, WaitingClients waiting) {
+  public JobRunner(Context context, Journal journal, ChainRefresh refresh) {
     this.context = context;
     this.journal = journal;
     this.refresh = refresh;
-    this.waiting = waiting;
   }
 
   public void register(JobKind kind) {
@@ -154,7 +150,7 @@ public final class JobRunner {
   }
 
   private JobRow work(PoolSite site, JobRow row, boolean atAnyTime) throws IOException {
-    JobRun run = new JobRun(context, journal, waiting, site, row, atAnyTime);
+    JobRun run = new JobRun(context, journal, site, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
       return end(
@@ -164,7 +160,6 @@ public final class JobRunner {
     }
     try {
       site.requirePresent();
-      run.requireNoWaitingClient();
       refresh.prepare(site, row.family());
       kind.run(run);
       refresh.merged(site, row.family());
@@ -230,7 +225,7 @@ public final class JobRunner {
     PoolSite site = siteOf(row);
     try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
       if (held != null && row.state() == JobState.CANCELLED) {
-        free(new JobRun(context, journal, waiting, site, row, true));
+        free(new JobRun(context, journal, site, row, true));
       }
     }
   }
@@ -239,7 +234,6 @@ public final class JobRunner {
     JobKind kind = kinds.get(run.row().kind());
     try {
       if (kind != null) {
-        run.requireNoWaitingClient();
         kind.cancelled(run);
       }
     } catch (IOException | RuntimeException e) {

@@ -87,7 +87,6 @@ public final class Verbs {
                 family,
                 () -> {
                   try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-                    waiting.requireNone(List.of(found.disk().id()));
                     journal.recover(site, family, Set.of(found.disk().id()));
                     return inFamily(family, resolver.again(found.disk().id(), address), verb);
                   }
@@ -121,11 +120,6 @@ public final class Verbs {
   public void requireNoGuest(List<Resolver.Found> disks) throws IOException {
     waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
     definitions.requireNotSaved(disks);
-  }
-
-  /// See [WaitingClients#requireNone].
-  public void requireNoPendingWrites(Resolver.Found found) throws IOException {
-    waiting.requireNone(List.of(found.disk().id()));
   }
 
   /// See [WaitingClients#requireNameUnused].
@@ -191,7 +185,6 @@ public final class Verbs {
   private <T> Optional<T> inFamilies(
       Map<UUID, PoolSite> families, List<Resolver.Found> disks, OnDisks<T> verb)
       throws IOException {
-    waiting.requireNone(disks.stream().map(disk -> disk.disk().id()).toList());
     for (Map.Entry<UUID, PoolSite> family : families.entrySet()) {
       journal.recover(family.getValue(), family.getKey(), ids(disks));
     }

@@ -30,18 +30,9 @@ public final class Journal {
   private final Context context;
   private final Map<String, JournaledVerb> verbs = new HashMap<>();
   private final OwnIntents own;
-  private final Guard guard;
 
-  /// Keeps recovery off disks whose files have to stay as they are for now.
-  @FunctionalInterface
-  public interface Guard {
-    /// @throws BusyException if one of them is such a disk
-    void require(List<UUID> disks) throws IOException;
-  }
-
-  public Journal(Context context, Guard guard) {
+  public Journal(Context context) {
     this.context = context;
-    this.guard = guard;
     this.own = new OwnIntents(context.config().home());
   }
 
@@ -289,8 +280,6 @@ public final class Journal {
       if (verb.waitsForItsOwn() && !isMeant(row)) {
         return;
       }
-      UUID disk = Args.decode(row.args()).idOrNull("disk");
-      guard.require(disk == null ? List.of() : List.of(disk));
       verb.recover(site, trusted(site, verb, row), true);
     } catch (IllegalStateException | IllegalArgumentException e) {
       throw new DamagedException(
@@ -301,12 +290,6 @@ public final class Journal {
           e);
     }
     own.forget(row.id());
-  }
-
-  /// True if a verb on this very disk is under way, or was cut short.
-  public boolean hasIntentOn(PoolSite site, UUID family, UUID disk) {
-    return context.read(tx -> tx.intents(site.row().id(), family)).stream()
-        .anyMatch(row -> disk.toString().equals(Args.decode(row.args()).textOrNull("disk")));
   }
 
   public boolean hasIntents(PoolSite site, UUID family) {

@@ -60,7 +60,6 @@ final class CancelledCopies {
     LayerRow kept = rows.get(keeper);
     job.alone(() -> {
       try (FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.KEY_CHANGER)) {
-        job.requireNoWaitingClient(kept);
         long before = file.allocatedBytes();
         free(kept, rows.subList(0, keeper));
         job.freed(before - file.allocatedBytes());

@@ -197,7 +197,6 @@ public final class FlattenJob implements JobKind {
     job.step("claim");
     OpenRun run = OpenRun.claimReader(job.site(), plan.run());
     try {
-      job.requireNoWaitingClient(run.top());
       if (job.args().flag("open")) {
         MergeJob.giveLeaksBack(job.site(), plan.run().top());
       }

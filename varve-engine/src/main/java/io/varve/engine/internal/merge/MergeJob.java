@@ -93,7 +93,6 @@ public final class MergeJob implements JobKind {
           Served.by(
               claimed.get(),
               run -> {
-                job.requireNoWaitingClient(run.top());
                 Work work = begin(job, run);
                 long end = move(job, run, work);
                 job.step("commit");
@@ -134,7 +133,6 @@ public final class MergeJob implements JobKind {
 
   /// The run that this job is for, as the tree is now; none if nothing of it is left.
   private Optional<OpenRun> claim(JobRun job) throws IOException {
-    job.requireNoWaitingClient();
     Set<UUID> wanted = MergeQueue.layers(job.args());
     UUID family = job.row().family();
     Plan plan = plan(job);

@@ -141,7 +141,6 @@ public final class ServedMerge {
     if (!cutShort && ownLayers(job).isEmpty()) {
       return;
     }
-    job.requireNoWaitingClient();
     job.alone(() -> {
       for (UUID layer : ownLayers(job)) {
         delete(job, layer);
@@ -170,7 +169,6 @@ public final class ServedMerge {
     if (row == null) {
       return;
     }
-    job.requireNoWaitingClient();
     StayingLayers.noteFrozen(job, layer);
     reaper.delete(job.site(), job.row().family(), List.of(row), List.of(row.name()));
   }

@@ -11,7 +11,6 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.ImageInUseException;
 import io.varve.image.Layer;
@@ -35,10 +34,8 @@ import org.jspecify.annotations.Nullable;
 public final class Sources {
   private final Context context;
   private final OpenSessions sessions;
-  private final WaitingClients waiting;
 
-  public Sources(Context context, OpenSessions sessions, WaitingClients waiting) {
-    this.waiting = waiting;
+  public Sources(Context context, OpenSessions sessions) {
     this.context = context;
     this.sessions = sessions;
   }
@@ -91,7 +88,6 @@ public final class Sources {
       throws IOException {
     String snapshot = address.snapshot();
     if (snapshot == null) {
-      waiting.requireNone(List.of(found.disk().id()));
       LayerRow active = Layers.active(context, found.disk());
       return whole(found, active, writable, wrap);
     }

@@ -12,7 +12,6 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.WaitingClients;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import java.io.IOException;
@@ -85,16 +84,8 @@ final class DiskHostImpl implements DiskHost {
   }
 
   @Override
-  public boolean hasUnfinishedVerb(DiskAddress disk) {
-    return Problems.guard(() -> {
-      Resolver.Found found = parts.resolver().disk(disk);
-      return parts.journal().hasIntentOn(found.site(), found.disk().family(), found.disk().id());
-    });
-  }
-
-  @Override
   public HeldDisk open(DiskAddress source) {
-    HeldDiskImpl disk = WaitingClients.asServer(() -> openBesideJobs(source));
+    HeldDiskImpl disk = openBesideJobs(source);
     UUID unmapped = disk.opened().unmapped();
     if (unmapped != null) {
       // The next one to open it need not walk.

@@ -351,11 +351,7 @@ final class DisksImpl implements Disks {
         .verbs()
         .opening(
             disk.diskOnly(),
-            found -> {
-              // A server that crashed may still have writes to replay.
-              parts.verbs().requireNoPendingWrites(found);
-              return DiskChanges.isUnchanged(parts.context(), found) && hasOwnParent(found);
-            });
+            found -> DiskChanges.isUnchanged(parts.context(), found) && hasOwnParent(found));
   }
 
   private boolean hasOwnParent(Resolver.Found found) {

@@ -165,12 +165,6 @@ public final class Runners {
     }
   }
 
-  /// True if Varve's own server was announced, and nobody listens there.
-  boolean serverIsGone() throws IOException {
-    String server = book.server().address();
-    return server != null && isGone(server);
-  }
-
   /// True if nobody listens at the address of a server.
   public static boolean isGone(String server) {
     try (Runner _ = connect(new VmBook.Entry(server, server))) {

@@ -3,7 +3,6 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.internal.pool.Context;
 import io.varve.engine.serve.DiskHost;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -13,99 +12,18 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// A VM goes on with its disk when Varve's own server is back, and takes it for the one that it
 /// knows. [DiskHost#CLIENTS] tells of such disks.
-///
-/// After a kill the next server puts back what was written and not flushed, out of the layers as
-/// they were. So verbs, jobs and recovery leave the disk alone until then. Readers do as well: they
-/// would miss those writes. After an orderly stop all is in the disk: verbs take it, but for those
-/// that a guest would not survive.
 public final class WaitingClients {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
 
-  private static final ScopedValue<Boolean> AS_SERVER = ScopedValue.newInstance();
-
-  private final Context context;
   private final Runners runners;
   private volatile @Nullable String boot;
 
-  public WaitingClients(Context context, Runners runners) {
-    this.context = context;
+  public WaitingClients(Runners runners) {
     this.runners = runners;
-  }
-
-  /// @throws BusyException if clients of a killed server wait for a disk of this family
-  public void requireNoneOf(UUID family) throws IOException {
-    if (runners.book().server().address() != null) {
-      requireNone(
-          context.read(tx -> tx.disksOfFamily(family)).stream().map(disk -> disk.id()).toList());
-    }
-  }
-
-  /// @throws BusyException if clients of a killed server wait for one of these disks
-  public void requireNone(List<UUID> disks) throws IOException {
-    Path socket = runners.book().server().socket();
-    boolean lives = AS_SERVER.isBound();
-    for (UUID disk : disks) {
-      if (socket != null && note(socket, disk).size() > 1) {
-        if (Files.exists(socket.resolveSibling(disk + DiskHost.OWED))) {
-          throw owed(socket.resolveSibling(disk + DiskHost.CLIENTS));
-        }
-        if (!lives && runners.serverIsGone()) {
-          throw killed();
-        }
-        lives = true;
-        // Asked last: the server makes this file before it listens.
-        if (!AS_SERVER.isBound() && Files.exists(socket.resolveSibling(disk + DiskHost.PUTTING))) {
-          throw putting();
-        }
-      }
-    }
-  }
-
-  /// Runs a call of the server itself. It opens a disk that waits, to put its writes back.
-  public static <T> T asServer(Supplier<T> call) {
-    return ScopedValue.where(AS_SERVER, true).call(call::get);
-  }
-
-  private static BusyException putting() {
-    return new BusyException(
-        ProblemCode.BUSY,
-        "varve serve is replaying the unflushed writes of this disk after a crash",
-        "Try again in a moment.");
-  }
-
-  private static BusyException owed(Path note) {
-    return new BusyException(
-        ProblemCode.BUSY,
-        "varve serve could not replay the unflushed writes of this disk after a crash",
-        "Fix the error in its log, then restart it. To discard these writes, stop the VM and"
-            + " delete %s.".formatted(note));
-  }
-
-  /// For a caller that has locked the active layer of the disk. No server writes to that layer
-  /// then, so its notes are those of a killed one. That holds also while its socket is still open.
-  ///
-  /// @throws BusyException if writes of a client are still to be put back into this disk
-  public void requireNoneOfLocked(UUID disk) throws IOException {
-    Path socket = runners.book().server().socket();
-    if (note(socket, disk).size() > 1) {
-      // Returns once the server has closed a disk that its last client has just left.
-      runners.server();
-      if (note(socket, disk).size() > 1) {
-        throw killed();
-      }
-    }
-  }
-
-  private static BusyException killed() {
-    return new BusyException(
-        ProblemCode.BUSY,
-        "varve serve crashed, and a VM is waiting to reconnect to this disk",
-        "Start it, then try again: varve serve.");
   }
 
   /// For a verb that gives disks another content or size, or takes them away.
