@@ -23,5 +23,9 @@ module io.varve.engine {
       io.varve.server,
       io.varve.vm;
 
+  uses io.varve.engine.Varve.Factory;
   uses io.varve.engine.vm.VmLink;
+
+  provides io.varve.engine.Varve.Factory with
+      io.varve.engine.internal.service.EngineFactory;
 }

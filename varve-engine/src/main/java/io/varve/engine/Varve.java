@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import io.varve.engine.internal.service.Engine;
+import java.util.ServiceLoader;
 
 /// The engine: pools, disks, snapshots, clones, and the bytes of disks.
 ///
@@ -46,6 +46,18 @@ public interface Varve extends AutoCloseable {
 
   /// Opens an engine on a catalog. Touches no pool.
   static Varve open(EngineConfig config) {
-    return Engine.open(config);
+    return ServiceLoader.load(Factory.class, Varve.class.getClassLoader())
+        .findFirst()
+        .orElseThrow(() ->
+            new IllegalStateException(
+                "META-INF/services/%s of varve-engine is missing from the class path"
+                    .formatted(Factory.class.getName())))
+        .open(config);
+  }
+
+  /// Connects this API to its implementation, so that the API does not depend on it. Applications
+  /// call [Varve#open] instead.
+  interface Factory {
+    Varve open(EngineConfig config);
   }
 }

@@ -3,7 +3,6 @@ package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +24,12 @@ public interface DiskHost {
 
   /// Of an engine that [Varve#open] made.
   static DiskHost of(Varve engine) {
-    return ((Engine) engine).host();
+    return ((Provider) engine).host();
+  }
+
+  /// Implemented by the engine.
+  interface Provider {
+    DiskHost host();
   }
 
   /// The disk or snapshot with its pool, and an id that stays when the disk is renamed.

@@ -2,7 +2,6 @@
 package io.varve.engine.serve;
 
 import io.varve.engine.Varve;
-import io.varve.engine.internal.service.Engine;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +12,12 @@ import org.jspecify.annotations.Nullable;
 public interface GuestHost {
   /// Of an engine that [Varve#open] made.
   static GuestHost of(Varve engine) {
-    return ((Engine) engine).guests();
+    return ((Provider) engine).guests();
+  }
+
+  /// Implemented by the engine.
+  interface Provider {
+    GuestHost guests();
   }
 
   /// The processors of a VM, and its reset button.

@@ -3,11 +3,12 @@ package io.varve.engine.internal.copies;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
+import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.pool.PoolSite;
@@ -29,31 +30,32 @@ import org.jspecify.annotations.Nullable;
 /// Implements [Copies].
 public final class CopiesImpl implements Copies {
   private final Parts parts;
-  private final Varve varve;
+  private final EngineServices services;
+  private final Schedules schedules;
   private final CopyBook book;
   private final Follows follows;
 
-  /// @param varve the engine that this is a part of
-  public CopiesImpl(Parts parts, Varve varve) {
+  public CopiesImpl(Parts parts, EngineServices services, Schedules schedules) {
     this.parts = parts;
-    this.varve = varve;
+    this.services = services;
+    this.schedules = schedules;
     this.book = new CopyBook(parts.context());
-    this.follows = new Follows(parts.context(), varve);
+    this.follows = new Follows(parts.context(), services, schedules);
   }
 
   @Override
   public Connection connect(InputStream in, OutputStream out) {
-    return Problems.guard(() -> Sender.open(parts, varve, new Wire(in, out)));
+    return Problems.guard(() -> Sender.open(parts, services, schedules, new Wire(in, out)));
   }
 
   @Override
   public Run begin(List<String> disks, Snapshotting policy) {
-    return new ReplicationRun(parts, varve, disks, policy);
+    return new ReplicationRun(parts, services, schedules, disks, policy);
   }
 
   @Override
   public void receive(String pool, @Nullable String disk, InputStream in, OutputStream out) {
-    Receiver.serve(parts, varve, parts.resolver().pool(pool), disk, in, out);
+    Receiver.serve(parts, services, parts.resolver().pool(pool), disk, in, out);
   }
 
   @Override
@@ -109,7 +111,7 @@ public final class CopiesImpl implements Copies {
   private CopyView view(Resolver.Found found, Note note, List<Followed> followed)
       throws IOException {
     String disk = found.address();
-    History history = History.of(varve, DiskAddress.parseDisk(disk));
+    History history = History.of(services, DiskAddress.parseDisk(disk));
     SnapshotView base = history.find(Note.uuid(note.text("base")));
     List<SnapshotView> missing = new ArrayList<>(history.currentBranch());
     missing.removeAll(new HashSet<>(history.upTo(base)));

@@ -4,8 +4,8 @@ package io.varve.engine.internal.copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Varve;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Layers;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// only when all of them have the snapshot.
 final class DiskTransfer {
   private final Parts parts;
-  private final Varve varve;
+  private final EngineServices services;
   private final CopyBook book;
   private final Sender sender;
   private final Resolver.Found disk;
@@ -53,9 +53,14 @@ final class DiskTransfer {
 
   /// @param name of the replica
   DiskTransfer(
-      Parts parts, Varve varve, Sender sender, Resolver.Found disk, String name, String to) {
+      Parts parts,
+      EngineServices services,
+      Sender sender,
+      Resolver.Found disk,
+      String name,
+      String to) {
     this.parts = parts;
-    this.varve = varve;
+    this.services = services;
     this.book = new CopyBook(parts.context());
     this.sender = sender;
     this.disk = disk;
@@ -73,7 +78,7 @@ final class DiskTransfer {
   }
 
   void open() throws IOException {
-    varve.disks().finish(address());
+    services.disks().finish(address());
     ReplicaLookup.Target target =
         new ReplicaLookup(parts.context(), sender, disk, to, warnings).find(name);
     name = target.name();
@@ -87,7 +92,7 @@ final class DiskTransfer {
     if (sender.supports(Wire.FOLLOWS)) {
       return false;
     }
-    History now = History.of(varve, address());
+    History now = History.of(services, address());
     SnapshotView current = now.current();
     SnapshotView position = now.find(listing.newest());
     return current != null
@@ -99,7 +104,7 @@ final class DiskTransfer {
   /// @param newest the snapshot that the replica is to be moved to; null if the disk has none
   void send(@Nullable SnapshotView newest) throws IOException {
     head = newest;
-    history = History.of(varve, address());
+    history = History.of(services, address());
     omitted = book.omitted(disk, history, received);
     if (newest == null) {
       return;

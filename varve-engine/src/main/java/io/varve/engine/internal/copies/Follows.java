@@ -6,10 +6,11 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Varve;
+import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.notes.NotesFile;
@@ -40,11 +41,13 @@ final class Follows {
   private static final String FOLLOW = "follow";
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
+  private final Schedules schedules;
 
-  Follows(Context context, Varve varve) {
+  Follows(Context context, EngineServices services, Schedules schedules) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
+    this.schedules = schedules;
   }
 
   private static String name(ScheduleSubject subject) {
@@ -67,7 +70,7 @@ final class Follows {
 
   /// @return false if it was followed already
   boolean add(String what, String to) throws IOException {
-    ScheduleSubject subject = varve.schedules().subject(what);
+    ScheduleSubject subject = schedules.subject(what);
     UUID disk =
         subject.kind() == ScheduleSubject.Kind.DISK
             ? new Resolver(context).disk(DiskAddress.parseDisk(subject.name())).disk().id()
@@ -95,7 +98,7 @@ final class Follows {
   /// @return false if it was not followed
   boolean remove(String what, String to) throws IOException {
     try {
-      return remove(to, name(varve.schedules().subject(what))::equals);
+      return remove(to, name(schedules.subject(what))::equals);
     } catch (NotFoundException e) {
       if (remove(to, name -> name.equals(what) || name.endsWith(":" + what))) {
         return true;
@@ -136,7 +139,7 @@ final class Follows {
   ///
   /// @throws RefusedException for a VM without a known disk in a pool
   List<String> disks(String what) {
-    ScheduleSubject subject = varve.schedules().subject(what);
+    ScheduleSubject subject = schedules.subject(what);
     return switch (subject.kind()) {
       case DISK -> List.of(subject.name());
       case POOL -> {
@@ -149,7 +152,7 @@ final class Follows {
             .map(disk -> subject.name() + "/" + disk.name())
             .toList();
       }
-      case VM -> disks(varve.vms().show(subject.name()));
+      case VM -> disks(services.vms().show(subject.name()));
     };
   }
 

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.copies;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.model.SnapshotView;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 /// @param all its own snapshots, on every branch
 /// @param current the one that the disk is backed by; null if that is none of its own
 record History(List<SnapshotView> all, @Nullable SnapshotView current) {
-  static History of(Varve varve, DiskAddress disk) {
-    List<SnapshotView> all = varve.snapshots().list(disk);
+  static History of(EngineServices services, DiskAddress disk) {
+    List<SnapshotView> all = services.snapshots().list(disk);
     return new History(
         all, all.stream().filter(SnapshotView::current).reduce((_, last) -> last).orElse(null));
   }

@@ -7,9 +7,9 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.diff.ApplyStream;
 import io.varve.engine.internal.notes.Note;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 final class Receiver {
   private final Parts parts;
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolSite site;
   private final @Nullable String only;
   private final Inbox inbox;
@@ -56,10 +56,11 @@ final class Receiver {
   private PoolLocks.Held lock = PoolLocks.nothing();
 
   /// @param only the one disk that may be received, null for any
-  private Receiver(Parts parts, Varve varve, PoolSite site, @Nullable String only, Wire wire) {
+  private Receiver(
+      Parts parts, EngineServices services, PoolSite site, @Nullable String only, Wire wire) {
     this.parts = parts;
     this.context = parts.context();
-    this.varve = varve;
+    this.services = services;
     this.site = site;
     this.only = only;
     this.inbox = new Inbox(context, site);
@@ -183,7 +184,7 @@ final class Receiver {
       throw Wire.unexpected(String.join(" ", line));
     }
     Replica.require(parts, from, sender).requireUnchanged();
-    wire.line("done", varve.disks().rename(from, to.disk()).address());
+    wire.line("done", services.disks().rename(from, to.disk()).address());
   }
 
   /// A `take` request.
@@ -310,14 +311,14 @@ final class Receiver {
     DiskAddress original = disk(DiskAddress.parseSnapshot(take.cloned).disk());
     Replica replica = Replica.require(parts, original, take.sender);
     SnapshotRow row = replica.snapshot(base);
-    varve.clones().fast(replica.addressOf(row), take.target.disk());
+    services.clones().fast(replica.addressOf(row), take.target.disk());
     Replica.record(context, parts.resolver().disk(take.target), take.sender, null);
   }
 
   /// Lets this pool's retention delete a snapshot that was taken automatically at the source.
   private void markScheduled(Resolver.Found disk, ApplyOutcome outcome, String taken)
       throws IOException {
-    SnapshotView view = varve.snapshots().show(DiskAddress.parseSnapshot(outcome.snapshot()));
+    SnapshotView view = services.snapshots().show(DiskAddress.parseSnapshot(outcome.snapshot()));
     new NotesFile(context, site)
         .change(notes -> {
           notes.put(
@@ -387,7 +388,7 @@ final class Receiver {
   /// Receives into a pool.
   static void serve(
       Parts parts,
-      Varve varve,
+      EngineServices services,
       PoolSite site,
       @Nullable String only,
       InputStream in,
@@ -400,7 +401,7 @@ final class Receiver {
             "Create a pool on virtual storage for them: varve pool create backup DIR.");
       }
       site.requirePresent();
-      new Receiver(parts, varve, site, only, new Wire(in, out)).run();
+      new Receiver(parts, services, site, only, new Wire(in, out)).run();
       return true;
     });
   }

@@ -7,9 +7,10 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Varve;
+import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Beneath;
@@ -32,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 /// also if its disks go to several destinations. For one thread.
 final class ReplicationRun implements Copies.Run {
   private final Parts parts;
-  private final Varve varve;
+  private final EngineServices services;
+  private final Schedules schedules;
   private final Set<String> selected;
   private final Copies.Snapshotting policy;
 
@@ -43,9 +45,15 @@ final class ReplicationRun implements Copies.Run {
   private @Nullable Set<String> dailyDisks;
 
   /// @param selected addresses of all disks that the run replicates
-  ReplicationRun(Parts parts, Varve varve, List<String> selected, Copies.Snapshotting policy) {
+  ReplicationRun(
+      Parts parts,
+      EngineServices services,
+      Schedules schedules,
+      List<String> selected,
+      Copies.Snapshotting policy) {
     this.parts = parts;
-    this.varve = varve;
+    this.services = services;
+    this.schedules = schedules;
     this.selected = new HashSet<>(selected);
     this.policy = policy;
   }
@@ -119,7 +127,7 @@ final class ReplicationRun implements Copies.Run {
 
   private List<VmView> vms() {
     if (vms == null) {
-      vms = varve.vms().list();
+      vms = services.vms().list();
     }
     return vms;
   }
@@ -131,7 +139,7 @@ final class ReplicationRun implements Copies.Run {
       return policy;
     }
     if (dailyDisks == null) {
-      dailyDisks = varve.schedules().dailyDisks();
+      dailyDisks = schedules.dailyDisks();
     }
     return dailyDisks.containsAll(group.disks().stream().map(Resolver.Found::address).toList())
         ? policy
@@ -164,10 +172,10 @@ final class ReplicationRun implements Copies.Run {
     GroupTransfer(Sender sender, Batch batch, @Nullable String as, String to) {
       this.sender = sender;
       this.group = batch.group;
-      this.snapshots = new SourceSnapshots(parts.context(), varve, group);
+      this.snapshots = new SourceSnapshots(parts.context(), services, group);
       for (Resolver.Found disk : batch.members) {
         String name = as == null ? disk.disk().name() : as;
-        transfers.put(disk.address(), new DiskTransfer(parts, varve, sender, disk, name, to));
+        transfers.put(disk.address(), new DiskTransfer(parts, services, sender, disk, name, to));
       }
     }
 

@@ -5,9 +5,10 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.Schedules;
 import io.varve.engine.StoreException;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.pool.Problems;
@@ -28,18 +29,22 @@ final class Sender implements Copies.Connection {
   private static final DiffSpec STREAM = DiffSpec.USUAL.withResultDigest(false);
 
   private final Parts parts;
-  private final Varve varve;
+  private final EngineServices services;
+  private final Schedules schedules;
   private final Wire wire;
   private final List<String> features;
 
-  private Sender(Parts parts, Varve varve, Wire wire, List<String> features) {
+  private Sender(
+      Parts parts, EngineServices services, Schedules schedules, Wire wire, List<String> features) {
     this.parts = parts;
-    this.varve = varve;
+    this.services = services;
+    this.schedules = schedules;
     this.wire = wire;
     this.features = features;
   }
 
-  static Sender open(Parts parts, Varve varve, Wire wire) throws IOException {
+  static Sender open(Parts parts, EngineServices services, Schedules schedules, Wire wire)
+      throws IOException {
     List<String> hello = wire.line(Wire.HELLO, 2);
     if (!hello.get(1).equals(Wire.VERSION)) {
       throw new RefusedException(
@@ -48,7 +53,7 @@ final class Sender implements Copies.Connection {
               .formatted(Wire.plain(hello.get(1)), Wire.VERSION),
           "Install the same Varve version on both hosts.");
     }
-    return new Sender(parts, varve, wire, hello);
+    return new Sender(parts, services, schedules, wire, hello);
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
@@ -65,7 +70,8 @@ final class Sender implements Copies.Connection {
   public CopyOutcome send(DiskAddress disk, String as, String to, boolean snapshot) {
     Copies.Snapshotting policy =
         snapshot ? Copies.Snapshotting.IF_CHANGED : Copies.Snapshotting.NEVER;
-    return new ReplicationRun(parts, varve, List.of(), policy).sendOne(this, disk, as, to);
+    return new ReplicationRun(parts, services, schedules, List.of(), policy)
+        .sendOne(this, disk, as, to);
   }
 
   /// Runs requests. If the connection breaks, the error is the receiver's last refusal, if any.
@@ -205,7 +211,7 @@ final class Sender implements Copies.Connection {
               return wire.pieces();
             });
     try {
-      varve
+      services
           .diffs()
           .send(base == null ? null : base.address, History.address(step.next), STREAM, out);
     } catch (VarveException e) {

@@ -3,8 +3,8 @@ package io.varve.engine.internal.copies;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
@@ -38,7 +38,7 @@ final class SourceSnapshots {
   private static final Duration RECENT = Duration.ofHours(25);
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final CopyBook book;
   private final SourceGroup group;
 
@@ -51,9 +51,9 @@ final class SourceSnapshots {
       List<String> warnings,
       @Nullable VarveException failure) {}
 
-  SourceSnapshots(Context context, Varve varve, SourceGroup group) {
+  SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.book = new CopyBook(context);
     this.group = group;
   }
@@ -84,7 +84,7 @@ final class SourceSnapshots {
   }
 
   private boolean isUnchanged() {
-    return group.disks().stream().allMatch(disk -> varve.disks().isUnchanged(address(disk)));
+    return group.disks().stream().allMatch(disk -> services.disks().isUnchanged(address(disk)));
   }
 
   private boolean isRecent(Map<String, SnapshotView> snapshots) throws IOException {
@@ -106,7 +106,7 @@ final class SourceSnapshots {
     Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
     Map<String, SnapshotView> current = new LinkedHashMap<>();
     for (Resolver.Found disk : group.disks()) {
-      List<SnapshotView> branch = History.of(varve, address(disk)).currentBranch();
+      List<SnapshotView> branch = History.of(services, address(disk)).currentBranch();
       branches.put(disk.address(), branch);
       if (branch.isEmpty()) {
         warnings.add(disk.address() + " has no snapshot and is not replicated");
@@ -119,7 +119,7 @@ final class SourceSnapshots {
       return current;
     }
     Set<String> atomic =
-        varve.vms().show(vm).snapshots().stream()
+        services.vms().show(vm).snapshots().stream()
             .filter(view -> view.asked() != null)
             .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
             .map(VmSnapshotView::name)
@@ -154,7 +154,7 @@ final class SourceSnapshots {
   private Selection take() throws IOException {
     Set<String> names = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
-      varve.snapshots().list(address(disk)).forEach(view -> names.add(view.name()));
+      services.snapshots().list(address(disk)).forEach(view -> names.add(view.name()));
     }
     Instant now = Instant.ofEpochMilli(context.now());
     String name =
@@ -165,7 +165,7 @@ final class SourceSnapshots {
     String vm = group.atomicVm();
     if (vm != null) {
       try {
-        VmSnapshotOutcome outcome = varve.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN);
+        VmSnapshotOutcome outcome = services.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN);
         outcome.disks().forEach(view -> taken.put(view.disk(), view));
         warnings.addAll(outcome.troubles());
       } catch (VarveException e) {
@@ -181,7 +181,7 @@ final class SourceSnapshots {
       SnapshotView view = taken.get(disk.address());
       if (view == null && group.disks().contains(disk)) {
         // Also a disk that the VM only reads, which its snapshot leaves out.
-        view = varve.snapshots().create(address(disk), name, SnapshotKindChoice.AUTO);
+        view = services.snapshots().create(address(disk), name, SnapshotKindChoice.AUTO);
         taken.put(disk.address(), view);
       }
       if (view != null) {
@@ -196,7 +196,7 @@ final class SourceSnapshots {
 
   private boolean isAtRest() throws IOException {
     for (Resolver.Found disk : group.disks()) {
-      if (ImageUse.of(varve.disks().path(address(disk))).written()) {
+      if (ImageUse.of(services.disks().path(address(disk))).written()) {
         return false;
       }
     }
@@ -211,7 +211,7 @@ final class SourceSnapshots {
     Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
     Set<String> needed = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
-      List<SnapshotView> views = book.temporary(disk, varve.snapshots().list(address(disk)));
+      List<SnapshotView> views = book.temporary(disk, services.snapshots().list(address(disk)));
       Set<String> bases =
           book.all(disk.site()).stream().map(note -> note.text("base")).collect(Collectors.toSet());
       for (SnapshotView view : views) {
@@ -231,7 +231,7 @@ final class SourceSnapshots {
               .map(History::address)
               .toList();
       if (!unneeded.isEmpty()) {
-        jobs.addAll(varve.snapshots().delete(unneeded).jobs());
+        jobs.addAll(services.snapshots().delete(unneeded).jobs());
       }
     }
     return jobs;

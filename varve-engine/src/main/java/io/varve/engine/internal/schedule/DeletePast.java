@@ -2,10 +2,10 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
@@ -41,14 +41,15 @@ final class DeletePast {
   private static final int NAMED = 6;
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolNotes notes;
   private final Events events;
   private final boolean dryRun;
 
-  DeletePast(Context context, Varve varve, PoolNotes notes, Events events, boolean dryRun) {
+  DeletePast(
+      Context context, EngineServices services, PoolNotes notes, Events events, boolean dryRun) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.notes = notes;
     this.events = events;
     this.dryRun = dryRun;
@@ -133,7 +134,7 @@ final class DeletePast {
             List.of(name),
             kind,
             why,
-            () -> varve.vms().delete(vm, name, null).values());
+            () -> services.vms().delete(vm, name, null).values());
         disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
       }
     }
@@ -170,7 +171,7 @@ final class DeletePast {
             found.address(),
             "expired snapshots were not deleted",
             () -> {
-              for (Shown each : Shown.of(context, varve, noted, found)) {
+              for (Shown each : Shown.of(context, services, noted, found)) {
                 Instant expires = expired.get(each.id().toString());
                 if (expires == null || each.needed()) {
                   continue;
@@ -189,7 +190,7 @@ final class DeletePast {
     if (past.values().stream().allMatch(List::isEmpty)) {
       return;
     }
-    for (VmView vm : varve.vms().list()) {
+    for (VmView vm : services.vms().list()) {
       List<List<Shown>> ofVm =
           Unit.disksOf(vm).stream()
               .map(disk -> past.getOrDefault(disk, new ArrayList<>()))
@@ -214,7 +215,7 @@ final class DeletePast {
     for (String address : Unit.disksOf(vm)) {
       Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
       Notes noted = notes.read(disk.site());
-      for (Shown each : Shown.of(context, varve, noted, disk)) {
+      for (Shown each : Shown.of(context, services, noted, disk)) {
         if (each.needed() && noted.get(PoolNotes.SNAPSHOT, each.id()).time("expires") != null) {
           due.forEach(of -> of.removeIf(other -> other.name().equals(each.name())));
         }
@@ -232,7 +233,7 @@ final class DeletePast {
         names,
         kind,
         why,
-        () -> List.of(varve.snapshots().delete(names.stream().map(disk::at).toList())));
+        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList())));
   }
 
   private void delete(
@@ -272,7 +273,7 @@ final class DeletePast {
     Set<UUID> there = new HashSet<>();
     Set<UUID> unsure = context.read(tx -> new HashSet<>(disksOfLayers(tx, pool)));
     for (DiskRow disk : context.read(tx -> tx.disksOfPool(pool))) {
-      Set<UUID> ids = Shown.ids(context, varve, new Resolver.Found(site, disk));
+      Set<UUID> ids = Shown.ids(context, services, new Resolver.Found(site, disk));
       if (ids != null) {
         there.addAll(ids);
         unsure.remove(disk.id());

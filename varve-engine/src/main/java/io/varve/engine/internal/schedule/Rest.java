@@ -2,7 +2,7 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 
 /// Disks at rest.
 public final class Rest {
@@ -10,7 +10,7 @@ public final class Rest {
 
   /// True if a further snapshot would be the last one again. Of a disk that is in use its VM may
   /// have changes that no file shows yet.
-  public static boolean isUnchanged(Varve varve, DiskAddress disk) {
-    return varve.disks().isUnchanged(disk);
+  public static boolean isUnchanged(EngineServices services, DiskAddress disk) {
+    return services.disks().isUnchanged(disk);
   }
 }

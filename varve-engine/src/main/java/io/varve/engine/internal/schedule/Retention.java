@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
@@ -35,14 +35,14 @@ final class Retention {
   private static final int PERIODS = 3;
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolNotes notes;
   private final Units units;
   private final ZoneId zone;
 
-  Retention(Context context, Varve varve, PoolNotes notes, Units units) {
+  Retention(Context context, EngineServices services, PoolNotes notes, Units units) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.notes = notes;
     this.units = units;
     this.zone = context.config().zone();
@@ -69,7 +69,7 @@ final class Retention {
   /// The snapshots of a disk that the unit's schedule may delete.
   List<Shown> managed(Unit unit, Resolver.Found disk) throws IOException {
     Notes noted = notes.read(disk.site());
-    return scheduled(noted, Shown.of(context, varve, noted, disk)).stream()
+    return scheduled(noted, Shown.of(context, services, noted, disk)).stream()
         .filter(each -> manages(unit, noted.get(PoolNotes.SNAPSHOT, each.id()).text(PoolNotes.VM)))
         .toList();
   }

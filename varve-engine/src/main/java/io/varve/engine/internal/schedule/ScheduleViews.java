@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
@@ -17,17 +17,17 @@ import org.jspecify.annotations.Nullable;
 /// Lists schedules with their state.
 final class ScheduleViews {
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolNotes notes;
 
-  ScheduleViews(Context context, Varve varve, PoolNotes notes) {
+  ScheduleViews(Context context, EngineServices services, PoolNotes notes) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.notes = notes;
   }
 
   List<ScheduleView> all() throws IOException {
-    Units units = Units.resolve(context, notes, varve.vms());
+    Units units = Units.resolve(context, notes, services.vms());
     List<Schedule> schedules = new ArrayList<>(units.schedules());
     schedules.sort(
         Comparator.comparing((Schedule each) -> each.subject().kind())
@@ -53,7 +53,7 @@ final class ScheduleViews {
       for (Resolver.Found disk : unit.disks()) {
         Notes noted = notes.read(disk.site());
         disks++;
-        snapshots += Retention.scheduled(noted, Shown.of(context, varve, noted, disk)).size();
+        snapshots += Retention.scheduled(noted, Shown.of(context, services, noted, disk)).size();
         used = Math.max(used, StoreUse.percent(disk.site().root()));
         last = later(last, noted.get(PoolNotes.SEEN, disk.disk().id()).time("at"));
         Instant due = TakeDue.next(unit, noted, disk, now, context.config().zone());

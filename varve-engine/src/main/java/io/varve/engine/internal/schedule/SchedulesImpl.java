@@ -7,7 +7,7 @@ import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
@@ -38,21 +38,20 @@ import org.jspecify.annotations.Nullable;
 /// Schedules, and the descriptions and expiry times of snapshots.
 public final class SchedulesImpl implements Schedules {
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final Resolver resolver;
   private final PoolNotes notes;
 
-  /// @param varve the engine that this is a part of
-  public SchedulesImpl(Context context, Varve varve) {
+  public SchedulesImpl(Context context, EngineServices services) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.resolver = new Resolver(context);
     this.notes = new PoolNotes(context);
   }
 
   @Override
   public ScheduleSubject subject(String name) {
-    return Problems.guard(() -> new Subjects(context, varve).find(name));
+    return Problems.guard(() -> new Subjects(context, services).find(name));
   }
 
   /// Where the note of a schedule lies, and under which id.
@@ -73,7 +72,7 @@ public final class SchedulesImpl implements Schedules {
   public Schedule set(Schedule schedule) {
     return Problems.guard(() -> {
       if (schedule.subject().kind() == ScheduleSubject.Kind.VM) {
-        varve.vms().show(schedule.subject().name());
+        services.vms().show(schedule.subject().name());
       }
       Place place = place(schedule.subject());
       return place.file.change(all -> {
@@ -103,7 +102,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public Set<String> dailyDisks() {
     return Problems.guard(() ->
-        Units.resolve(context, new PoolNotes(context), varve.vms()).all().stream()
+        Units.resolve(context, new PoolNotes(context), services.vms()).all().stream()
             .filter(unit -> !unit.schedule().keep().isNone())
             .filter(unit ->
                 Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
@@ -115,8 +114,8 @@ public final class SchedulesImpl implements Schedules {
   /// Turns the snapshots of a schedule into manual ones.
   private void release(ScheduleSubject subject) throws IOException {
     PoolNotes read = new PoolNotes(context);
-    Units units = Units.resolve(context, read, varve.vms());
-    Retention retention = new Retention(context, varve, read, units);
+    Units units = Units.resolve(context, read, services.vms());
+    Retention retention = new Retention(context, services, read, units);
     boolean vm = subject.kind() == ScheduleSubject.Kind.VM;
     boolean untraceable =
         vm
@@ -172,7 +171,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public List<String> unreadable() {
     return Problems.guard(() -> {
-      Units units = Units.resolve(context, new PoolNotes(context), varve.vms());
+      Units units = Units.resolve(context, new PoolNotes(context), services.vms());
       Set<String> listed = new HashSet<>();
       units.schedules().forEach(each -> listed.add(each.subject().toString()));
       return units.problems().stream()
@@ -184,7 +183,7 @@ public final class SchedulesImpl implements Schedules {
 
   @Override
   public List<ScheduleView> list() {
-    return Problems.guard(() -> new ScheduleViews(context, varve, new PoolNotes(context)).all());
+    return Problems.guard(() -> new ScheduleViews(context, services, new PoolNotes(context)).all());
   }
 
   @Override
@@ -192,7 +191,7 @@ public final class SchedulesImpl implements Schedules {
     Problems.guard(() -> {
       PoolSite only = pool == null ? null : resolver.pool(pool);
       PoolNotes read = new PoolNotes(context);
-      new UpkeepRun(context, varve, read, new Events(heard), dryRun).run(only);
+      new UpkeepRun(context, services, read, new Events(heard), dryRun).run(only);
       return true;
     });
   }
@@ -216,7 +215,7 @@ public final class SchedulesImpl implements Schedules {
 
   private void change(DiskAddress snapshot, UnaryOperator<Note> change) {
     Problems.guard(() -> {
-      SnapshotView view = varve.snapshots().show(snapshot);
+      SnapshotView view = services.snapshots().show(snapshot);
       Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(view.disk()));
       return notes
           .of(disk.site())

@@ -3,9 +3,9 @@ package io.varve.engine.internal.schedule;
 
 import static java.util.stream.Collectors.toSet;
 
-import io.varve.engine.Varve;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,9 +23,10 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param needed a user holds it, a clone stands on it, or a copy elsewhere goes on from it
 record Shown(UUID id, String name, Instant taken, boolean needed) {
-  static List<Shown> of(Context context, Varve varve, Notes notes, Resolver.Found disk) {
+  static List<Shown> of(
+      Context context, EngineServices services, Notes notes, Resolver.Found disk) {
     if (!disk.site().virtual()) {
-      return varve.snapshots().list(Unit.address(disk)).stream()
+      return services.snapshots().list(Unit.address(disk)).stream()
           .map(view -> new Shown(view.id(), view.name(), view.created(), isSent(notes, view.id())))
           .toList();
     }
@@ -45,14 +46,14 @@ record Shown(UUID id, String name, Instant taken, boolean needed) {
 
   /// The ids of all snapshots of a disk. Of an image that cannot be read none is known, which is
   /// told from none that is there by null.
-  static @Nullable Set<UUID> ids(Context context, Varve varve, Resolver.Found disk) {
+  static @Nullable Set<UUID> ids(Context context, EngineServices services, Resolver.Found disk) {
     if (disk.site().virtual()) {
       return context.read(
           tx -> tx.snapshots(disk.disk().id()).stream().map(SnapshotRow::id).collect(toSet()));
     }
-    return varve.disks().show(Unit.address(disk)).problem() != null
+    return services.disks().show(Unit.address(disk)).problem() != null
         ? null
-        : varve.snapshots().list(Unit.address(disk)).stream()
+        : services.snapshots().list(Unit.address(disk)).stream()
             .map(SnapshotView::id)
             .collect(toSet());
   }

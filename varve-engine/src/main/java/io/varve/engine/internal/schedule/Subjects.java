@@ -5,8 +5,8 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -23,12 +23,12 @@ import java.util.stream.Collectors;
 /// Finds the pool, disk or VM that a name means.
 final class Subjects {
   private final Resolver resolver;
-  private final Varve varve;
+  private final EngineServices services;
   private final NotesFile home;
 
-  Subjects(Context context, Varve varve) {
+  Subjects(Context context, EngineServices services) {
     this.resolver = new Resolver(context);
-    this.varve = varve;
+    this.services = services;
     this.home = NotesFile.ofHome(context);
   }
 
@@ -92,7 +92,7 @@ final class Subjects {
   private boolean isAllOf(ScheduleSubject disk, ScheduleSubject vm) {
     return disk.kind() == Kind.DISK
         && vm.kind() == Kind.VM
-        && varve.vms().show(vm.name()).disks().stream()
+        && services.vms().show(vm.name()).disks().stream()
             .map(VmDiskView::disk)
             .filter(Objects::nonNull)
             .toList()
@@ -127,7 +127,7 @@ final class Subjects {
     if (name.indexOf('/') >= 0) {
       throw none(name);
     }
-    return new ScheduleSubject(Kind.VM, varve.vms().show(name).name());
+    return new ScheduleSubject(Kind.VM, services.vms().show(name).name());
   }
 
   private static VarveException none(String text) {

@@ -5,9 +5,9 @@ import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.Note;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
@@ -51,13 +51,13 @@ final class TakeDue {
       DateTimeFormatter.ofPattern("'auto-'yyyy-MM-dd-HHmm");
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolNotes notes;
   private final Events events;
 
-  TakeDue(Context context, Varve varve, PoolNotes notes, Events events) {
+  TakeDue(Context context, EngineServices services, PoolNotes notes, Events events) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.notes = notes;
     this.events = events;
   }
@@ -195,7 +195,7 @@ final class TakeDue {
 
   /// @param taken receives the id of each new snapshot, by disk address
   private void take(Batch batch, Map<String, UUID> taken) {
-    if (batch.disks.stream().allMatch(disk -> Rest.isUnchanged(varve, Unit.address(disk)))) {
+    if (batch.disks.stream().allMatch(disk -> Rest.isUnchanged(services, Unit.address(disk)))) {
       events.add(Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
       return;
     }
@@ -211,7 +211,10 @@ final class TakeDue {
       for (Resolver.Found disk : batch.disks) {
         taken.put(
             disk.address(),
-            varve.snapshots().create(Unit.address(disk), batch.name, SnapshotKindChoice.AUTO).id());
+            services
+                .snapshots()
+                .create(Unit.address(disk), batch.name, SnapshotKindChoice.AUTO)
+                .id());
       }
       if (vm != null
           && vm.status() == VmStatus.RUNNING
@@ -244,7 +247,7 @@ final class TakeDue {
     VmSnapshotOutcome outcome;
     try {
       outcome =
-          varve
+          services
               .vms()
               .snapshot(
                   vm.name(),
@@ -258,7 +261,7 @@ final class TakeDue {
         throw e;
       }
       // A crash-consistent snapshot is better than none.
-      outcome = varve.vms().snapshot(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded);
+      outcome = services.vms().snapshot(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded);
       events.failed(
           batch.label(),
           "@%s is only crash-consistent, the guest was not quiesced: %s"
@@ -296,8 +299,8 @@ final class TakeDue {
           there.address(),
           "an interrupted snapshot was not recovered",
           () -> {
-            varve.disks().finish(Unit.address(there));
-            Shown.of(context, varve, noted, there).stream()
+            services.disks().finish(Unit.address(there));
+            Shown.of(context, services, noted, there).stream()
                 .filter(
                     each -> each.name().equals(making.text("name")) && !each.taken().isBefore(at))
                 .forEach(each -> found.put(disk.id(), scheduled(each.id(), making)));

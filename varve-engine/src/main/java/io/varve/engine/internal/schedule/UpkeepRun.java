@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import io.varve.engine.Varve;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.notes.ClockWatch;
 import io.varve.engine.internal.notes.Notes;
 import io.varve.engine.internal.pool.Context;
@@ -36,7 +36,7 @@ final class UpkeepRun {
   private static final int LOCK_ATTEMPTS = 300;
 
   private final Context context;
-  private final Varve varve;
+  private final EngineServices services;
   private final PoolNotes notes;
   private final TakeDue take;
   private final DeletePast delete;
@@ -47,12 +47,13 @@ final class UpkeepRun {
   /// Of the pools that this run has locked, by pool id.
   private final Map<UUID, ClockWatch> clocks = new LinkedHashMap<>();
 
-  UpkeepRun(Context context, Varve varve, PoolNotes notes, Events events, boolean dryRun) {
+  UpkeepRun(
+      Context context, EngineServices services, PoolNotes notes, Events events, boolean dryRun) {
     this.context = context;
-    this.varve = varve;
+    this.services = services;
     this.notes = notes;
-    this.take = new TakeDue(context, varve, notes, events);
-    this.delete = new DeletePast(context, varve, notes, events, dryRun);
+    this.take = new TakeDue(context, services, notes, events);
+    this.delete = new DeletePast(context, services, notes, events, dryRun);
     this.events = events;
     this.dryRun = dryRun;
   }
@@ -61,9 +62,9 @@ final class UpkeepRun {
   ///   its disks in other pools.
   void run(@Nullable PoolSite only) throws IOException {
     if (!dryRun) {
-      events.attempt("VMs", "interrupted operations were not recovered", varve.vms()::recover);
+      events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
     }
-    Units units = Units.resolve(context, notes, varve.vms());
+    Units units = Units.resolve(context, notes, services.vms());
     for (Units.Problem problem : units.problems()) {
       if (only == null
           || problem.pools().isEmpty()
@@ -72,7 +73,7 @@ final class UpkeepRun {
       }
     }
     if (!dryRun) {
-      events.attempt("VMs", "a managed save was not repaired", varve.vms()::repairManagedSaves);
+      events.attempt("VMs", "a managed save was not repaired", services.vms()::repairManagedSaves);
     }
 
     List<Unit> selected =
@@ -90,7 +91,7 @@ final class UpkeepRun {
           .sorted(Comparator.comparing(site -> site.row().id()))
           .forEach(
               site -> events.attempt(site.row().name(), "upkeep did not run", () -> open(site)));
-      runIn(own, withOpenPools(selected), new Retention(context, varve, notes, units));
+      runIn(own, withOpenPools(selected), new Retention(context, services, notes, units));
     } finally {
       for (PoolLocks.Held lock : locks) {
         lock.close();

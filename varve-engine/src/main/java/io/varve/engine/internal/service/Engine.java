@@ -15,6 +15,7 @@ import io.varve.engine.Space;
 import io.varve.engine.Upkeep;
 import io.varve.engine.Varve;
 import io.varve.engine.Vms;
+import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.books.Books;
 import io.varve.engine.internal.copies.CopiesImpl;
@@ -25,7 +26,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
 
 /// The engine behind the facade.
-public final class Engine implements Varve {
+public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provider {
   private final Context context;
   private final LayerSpaces spaces;
   private final Pools pools;
@@ -59,8 +60,9 @@ public final class Engine implements Varve {
     VmsImpl vmsImpl = new VmsImpl(parts);
     this.vms = vmsImpl;
     this.guests = new GuestHostImpl(parts, vmsImpl);
-    this.schedules = new SchedulesImpl(context, this);
-    this.copies = new CopiesImpl(parts, this);
+    EngineServices services = new EngineServices(disks, snapshots, clones, diffs, vms);
+    this.schedules = new SchedulesImpl(context, services);
+    this.copies = new CopiesImpl(parts, services, schedules);
     this.host = new DiskHostImpl(parts);
   }
 
@@ -129,12 +131,12 @@ public final class Engine implements Varve {
     return copies;
   }
 
-  /// For the program that serves disks.
+  @Override
   public DiskHost host() {
     return host;
   }
 
-  /// For the same, where it exchanges disks beneath a guest.
+  @Override
   public GuestHost guests() {
     return guests;
   }
