@@ -7,7 +7,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
-import io.varve.engine.internal.books.Books;
+import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolSpec;
@@ -105,7 +105,7 @@ final class FamilyBench {
       snapshot(varve, disk, i, new SplittableRandom(i));
     }
     UUID id = varve.disks().show(disk).id();
-    Books.context(config)
+    MetadataLogs.context(config)
         .write(tx -> {
           DiskRow row = tx.disk(id).orElseThrow();
           for (int i = 0; i < count; i++) {

@@ -16,7 +16,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.books.Books;
+import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
@@ -74,7 +74,7 @@ class BooksFaultTest {
 
   @Test
   void whatCannotBeReadIsNotWrittenOver() throws IOException {
-    Context mine = Books.context(bed.config);
+    Context mine = MetadataLogs.context(bed.config);
     assertThat(mine.<Integer>read(tx -> tx.disksOfPool(pool).size())).isEqualTo(1);
     damage();
     byte[] damaged = Files.readAllBytes(bed.books());
@@ -108,7 +108,7 @@ class BooksFaultTest {
   @Test
   void whatOnePoolHasOfAFailedTransactionIsSeen() throws IOException {
     UUID other = bed.varve.pools().show("q").id();
-    Context mine = Books.context(bed.config);
+    Context mine = MetadataLogs.context(bed.config);
     List<UUID> order = new ArrayList<>(List.of(pool, other));
     order.sort(null);
     mine.read(tx -> tx.disks());
@@ -122,7 +122,7 @@ class BooksFaultTest {
     move(root.resolve("away"), books);
 
     for (UUID id : order) {
-      assertThat(members(mine, id)).isEqualTo(members(Books.context(bed.config), id));
+      assertThat(members(mine, id)).isEqualTo(members(MetadataLogs.context(bed.config), id));
     }
   }
 
@@ -146,7 +146,7 @@ class BooksFaultTest {
     List<Future<?>> work = new ArrayList<>();
     try (ExecutorService threads = Executors.newFixedThreadPool(2)) {
       for (List<UUID> order : List.of(List.of(pool, other), List.of(other, pool))) {
-        Context mine = Books.context(ownHome("home" + order.indexOf(pool)));
+        Context mine = MetadataLogs.context(ownHome("home" + order.indexOf(pool)));
         boolean[] met = {false};
         work.add(
             threads.submit(() ->
@@ -164,7 +164,7 @@ class BooksFaultTest {
     for (Future<?> each : work) {
       each.get();
     }
-    Context mine = Books.context(bed.config);
+    Context mine = MetadataLogs.context(bed.config);
     assertThat(members(mine, pool)).hasSize(2);
     assertThat(members(mine, other)).hasSize(2);
   }
@@ -172,7 +172,7 @@ class BooksFaultTest {
   /// With a catalog that lists the same pools.
   private EngineConfig ownHome(String name) throws IOException {
     MemoryCatalog catalog = new MemoryCatalog();
-    List<PoolRow> pools = Books.context(bed.config).read(CatalogTx::pools);
+    List<PoolRow> pools = MetadataLogs.context(bed.config).read(CatalogTx::pools);
     catalog.inTransaction(tx -> {
       pools.forEach(tx::insert);
       return true;

@@ -4,7 +4,7 @@ package io.varve.engine;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.books.Books;
+import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
@@ -123,7 +123,7 @@ public final class TestBed implements AutoCloseable {
 
   /// Changes what the pools' books hold, as a fault or another program would.
   void changeRows(Consumer<CatalogTx> change) {
-    Books.context(config)
+    MetadataLogs.context(config)
         .rows()
         .change(tx -> {
           change.accept(tx);

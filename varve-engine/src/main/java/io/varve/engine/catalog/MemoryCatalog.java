@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.catalog;
 
-import io.varve.engine.internal.books.Tables;
+import io.varve.engine.internal.metadata.Tables;
 
 /// A catalog that lives as long as the program: for tests, and for tools that keep nothing.
 /// Transactions run one after another.

@@ -17,8 +17,8 @@ import io.varve.engine.Varve;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.books.Books;
 import io.varve.engine.internal.copies.CopiesImpl;
+import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.schedule.SchedulesImpl;
 import io.varve.engine.internal.space.LayerSpaces;
@@ -68,7 +68,7 @@ public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provide
 
   /// See [Varve#open].
   public static Varve open(EngineConfig config) {
-    return new Engine(Books.context(config));
+    return new Engine(MetadataLogs.context(config));
   }
 
   @Override

@@ -13,7 +13,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.books.Books;
+import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.service.JobsImpl;
@@ -88,7 +88,7 @@ final class JobRunnerTest {
             });
     varve = Varve.open(config);
     pool = varve.pools().create(PoolSpec.virtual("p", root.resolve("pool"))).id();
-    context = Books.context(config);
+    context = MetadataLogs.context(config);
     Parts parts = Parts.of(context);
     runner = parts.jobs();
     runner.register(fake(run -> work.run(run)));

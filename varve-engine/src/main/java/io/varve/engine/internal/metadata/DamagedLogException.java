@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import java.io.IOException;
 
 /// The file of a pool's books is not as Varve wrote it.
-final class DamagedBooksException extends IOException {
+final class DamagedLogException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  DamagedBooksException(String message) {
+  DamagedLogException(String message) {
     super(message);
   }
 
-  DamagedBooksException(String message, Throwable cause) {
+  DamagedLogException(String message, Throwable cause) {
     super(message, cause);
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -36,18 +36,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The file of a pool's books.
-class BookFileTest {
+class LogFileTest {
   private static final UUID POOL = new UUID(1, 1);
 
   @TempDir Path folder;
   private Path path;
   private final Tables tables = new Tables();
-  private BookFile file;
+  private LogFile file;
 
   @BeforeEach
   void begin() throws IOException {
-    path = folder.resolve(BookFile.NAME);
-    file = new BookFile(path, POOL);
+    path = folder.resolve(LogFile.NAME);
+    file = new LogFile(path, POOL);
     tables.insert(new PoolRow(POOL, "p", "", PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
     tables.keep();
     file.writeWhole(tables);
@@ -64,7 +64,7 @@ class BookFileTest {
     for (Table<?> table : tables.all()) {
       table.forEach((id, row) -> {
         StringBuilder line = new StringBuilder();
-        RowText.write(line, table, id, row);
+        RowCodec.write(line, table, id, row);
         rows.add(line.toString());
       });
     }
@@ -73,7 +73,7 @@ class BookFileTest {
 
   private static Tables read(Path path) throws IOException {
     Tables tables = new Tables();
-    new BookFile(path, POOL).read(tables);
+    new LogFile(path, POOL).read(tables);
     return tables;
   }
 
@@ -153,7 +153,7 @@ class BookFileTest {
       assertThat(dump(read(copy))).as("cut at %d", cut).isEqualTo(states.get(last));
 
       Tables more = new Tables();
-      BookFile next = new BookFile(copy, POOL);
+      LogFile next = new LogFile(copy, POOL);
       next.read(more);
       more.insert(layer(1000 + i, NodeRole.ACTIVE));
       next.append(more);
@@ -185,7 +185,7 @@ class BookFileTest {
     byte[] bytes = Files.readAllBytes(path);
     bytes[bytes.length / 2] ^= 1;
     Files.write(path, bytes);
-    assertThatExceptionOfType(DamagedBooksException.class)
+    assertThatExceptionOfType(DamagedLogException.class)
         .isThrownBy(() -> read(path))
         .withMessageContaining("damaged");
     assertThat(path).hasBinaryContent(bytes);
@@ -194,7 +194,7 @@ class BookFileTest {
   @Test
   void readsWhatAnotherProgramWrote() throws IOException {
     Tables other = new Tables();
-    BookFile their = new BookFile(path, POOL);
+    LogFile their = new LogFile(path, POOL);
     for (int i = 0; i < 20; i++) {
       their.read(other);
       other.insert(layer(i, NodeRole.ACTIVE));
@@ -215,10 +215,10 @@ class BookFileTest {
     tables.insert(layer(1, NodeRole.ACTIVE));
     commit();
     Tables other = new Tables();
-    BookFile their = new BookFile(path, POOL);
+    LogFile their = new LogFile(path, POOL);
     their.read(other);
     Files.write(path, before);
-    BookFile again = new BookFile(path, POOL);
+    LogFile again = new LogFile(path, POOL);
     Tables own = new Tables();
     again.read(own);
     own.insert(layer(2, NodeRole.ACTIVE));
@@ -231,7 +231,7 @@ class BookFileTest {
   @Test
   void isWrittenAnewWhenMostOfItIsOutdated() throws IOException {
     Tables other = new Tables();
-    BookFile reader = new BookFile(path, POOL);
+    LogFile reader = new LogFile(path, POOL);
     reader.read(other);
     tables.insert(disk(1, "d"));
     for (int i = 0; i < 9000; i++) {
@@ -254,7 +254,7 @@ class BookFileTest {
     assertThat(Files.size(path)).isLessThan(1_000_000);
     reader.read(other);
     assertThat(dump(other)).isEqualTo(dump(tables));
-    assertThat(folder.toFile().list()).containsExactly(BookFile.NAME);
+    assertThat(folder.toFile().list()).containsExactly(LogFile.NAME);
   }
 
   @Test
@@ -263,14 +263,14 @@ class BookFileTest {
     tables.layers.put(
         new LayerRow(id, POOL, id, id, null, NodeRole.ACTIVE, "../../../etc/passwd", 1, 0, 1));
     commit();
-    assertThatExceptionOfType(DamagedBooksException.class)
+    assertThatExceptionOfType(DamagedLogException.class)
         .isThrownBy(() -> read(path))
         .withMessageContaining("passwd");
   }
 
   @Test
   void isNotThatOfAnotherPool() {
-    assertThatExceptionOfType(DamagedBooksException.class)
-        .isThrownBy(() -> new BookFile(path, new UUID(9, 9)).read(new Tables()));
+    assertThatExceptionOfType(DamagedLogException.class)
+        .isThrownBy(() -> new LogFile(path, new UUID(9, 9)).read(new Tables()));
   }
 }

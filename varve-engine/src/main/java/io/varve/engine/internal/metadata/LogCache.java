@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.internal.books.PoolBook.Place;
+import io.varve.engine.internal.metadata.PoolLog.Place;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import java.io.IOException;
@@ -13,10 +13,10 @@ import java.util.UUID;
 
 /// Copies of the books of all pools that were used, in the home folder: for lists while a pool is
 /// away. Nothing is changed by what they tell, so they are not flushed.
-final class BookCopies {
+final class LogCache {
   private final Path folder;
 
-  BookCopies(Path home) {
+  LogCache(Path home) {
     this.folder = home.resolve("books");
   }
 
@@ -31,16 +31,16 @@ final class BookCopies {
   /// What was last known of a pool, to be read.
   ///
   /// @param refusal why it cannot be changed
-  PoolBook of(PoolSite site, VarveException refusal, PoolLocks locks) {
+  PoolLog of(PoolSite site, VarveException refusal, PoolLocks locks) {
     UUID pool = site.row().id();
-    return new PoolBook(new Place(site, new BookFile(file(pool), pool), refusal), locks);
+    return new PoolLog(new Place(site, new LogFile(file(pool), pool), refusal), locks);
   }
 
   /// The rows that were last known of a pool.
   Tables of(UUID pool) {
     Tables tables = new Tables();
     try {
-      new BookFile(file(pool), pool).read(tables);
+      new LogFile(file(pool), pool).read(tables);
     } catch (IOException _) {
       tables.clear();
     }
@@ -48,9 +48,9 @@ final class BookCopies {
   }
 
   /// Brings the copy up to the books, if they have changed.
-  void keep(PoolBook book) {
+  void keep(PoolLog book) {
     Path copy = file(book.site().row().id());
-    Path own = book.site().root().resolve(BookFile.NAME);
+    Path own = book.site().root().resolve(LogFile.NAME);
     try {
       if (!Files.exists(copy) || Files.size(copy) != book.length()) {
         Files.createDirectories(folder);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import static java.util.Comparator.comparing;
 import static java.util.Comparator.comparingLong;

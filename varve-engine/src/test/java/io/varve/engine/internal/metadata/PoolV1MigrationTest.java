@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Pools of version 1 get books of their own.
-class TakeoverTest {
+class PoolV1MigrationTest {
   private static final UUID POOL = new UUID(1, 1);
 
   @TempDir Path root;
@@ -53,7 +53,7 @@ class TakeoverTest {
       tx.insert(new LayerRow(id, POOL, id, id, null, NodeRole.ACTIVE, file, 1, 0, 0));
       tx.insert(new DiskRow(id, POOL, id, user, 512, id, null, 1, 0));
       try {
-        return new Takeover(new PoolSite(row), tx, locks, new OwnIntents(home)).run();
+        return new PoolV1Migration(new PoolSite(row), tx, locks, new OwnIntents(home)).run();
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
@@ -62,7 +62,7 @@ class TakeoverTest {
 
   private List<String> disks() throws IOException {
     Tables tables = new Tables();
-    new BookFile(folder.resolve(BookFile.NAME), POOL).read(tables);
+    new LogFile(folder.resolve(LogFile.NAME), POOL).read(tables);
     return tables.disks().stream().map(DiskRow::name).toList();
   }
 

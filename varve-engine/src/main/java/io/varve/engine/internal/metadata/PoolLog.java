@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.Call;
@@ -13,13 +13,13 @@ import org.jspecify.annotations.Nullable;
 
 /// The books of one pool as one engine has them. Within a transaction they are read once, and from
 /// the first change on no other program writes to them.
-final class PoolBook {
+final class PoolLog {
   /// Where they lie, and whether they can be written.
   ///
   /// @param file null for rows that are in memory already
   /// @param refusal null for the pool's own; else why there is only a copy to read
-  record Place(PoolSite site, @Nullable BookFile file, @Nullable VarveException refusal) {
-    private BookFile own() {
+  record Place(PoolSite site, @Nullable LogFile file, @Nullable VarveException refusal) {
+    private LogFile own() {
       if (file == null || refusal != null) {
         throw refusal == null ? new IllegalStateException("no file") : refusal;
       }
@@ -37,19 +37,19 @@ final class PoolBook {
 
   private PoolLocks.@Nullable Held held;
 
-  PoolBook(Place place, PoolLocks locks) {
+  PoolLog(Place place, PoolLocks locks) {
     this(place, locks, new Tables());
   }
 
-  private PoolBook(Place place, PoolLocks locks, Tables tables) {
+  private PoolLog(Place place, PoolLocks locks, Tables tables) {
     this.place = place;
     this.locks = locks;
     this.tables = tables;
   }
 
   /// What is known of a pool that has gone away since it was read.
-  PoolBook asCopy(VarveException refusal) {
-    return new PoolBook(new Place(place.site(), null, refusal), locks, tables);
+  PoolLog asCopy(VarveException refusal) {
+    return new PoolLog(new Place(place.site(), null, refusal), locks, tables);
   }
 
   PoolSite site() {
@@ -122,7 +122,7 @@ final class PoolBook {
   /// The rows to change. No other program does from here on.
   ///
   /// @param wait false where the transaction holds books that others may take later than these
-  /// @throws AgainException if one did since this transaction has read them, or does now
+  /// @throws RetryTransactionException if one did since this transaction has read them, or does now
   Tables change(boolean wait) throws IOException {
     // Refuses where there is only a copy.
     place.own();
@@ -130,7 +130,7 @@ final class PoolBook {
       UUID pool = site().row().id();
       PoolLocks.Held lock = wait ? locks.books(site()) : locks.tryBooks(site());
       if (lock == null) {
-        throw AgainException.alone(pool);
+        throw RetryTransactionException.alone(pool);
       }
       boolean read = false;
       boolean news;
@@ -144,7 +144,7 @@ final class PoolBook {
       }
       held = lock;
       if (news && seen) {
-        throw AgainException.alone(pool);
+        throw RetryTransactionException.alone(pool);
       }
     }
     seen = true;
@@ -181,7 +181,7 @@ final class PoolBook {
   }
 
   /// What the transaction has changed goes to a program's own catalog too.
-  void copyTo(HomeCopy home) {
+  void copyTo(CatalogMirror home) {
     home.bring(place.site().row().id(), tables);
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Where the rows of each pool are, within one transaction: in its books, or at home.
-final class PoolRows {
+final class PoolRouter {
   private static final Tables NOTHING = new Tables();
 
-  private final Books books;
+  private final MetadataLogs books;
   private final List<PoolRow> pools;
   private final @Nullable CatalogTx home;
   private final boolean changes;
@@ -27,7 +27,7 @@ final class PoolRows {
   /// @param pools of the home's list
   /// @param home null where none of its rows may be needed
   /// @param changes the transaction is going to change rows
-  PoolRows(Books books, List<PoolRow> pools, @Nullable CatalogTx home, boolean changes) {
+  PoolRouter(MetadataLogs books, List<PoolRow> pools, @Nullable CatalogTx home, boolean changes) {
     this.books = books;
     this.pools = new ArrayList<>(pools);
     this.home = home;
@@ -49,13 +49,13 @@ final class PoolRows {
 
   private CatalogTx home() {
     if (home == null) {
-      throw AgainException.withHome();
+      throw RetryTransactionException.withHome();
     }
     return home;
   }
 
   /// Null for a pool whose rows are at home.
-  private @Nullable PoolBook book(PoolRow pool) {
+  private @Nullable PoolLog book(PoolRow pool) {
     try {
       return books.of(pool, home);
     } catch (IOException e) {
@@ -64,7 +64,7 @@ final class PoolRows {
   }
 
   /// Of a pool that cannot be read now, what was last known.
-  private Tables read(PoolBook book, boolean toChange) {
+  private Tables read(PoolLog book, boolean toChange) {
     try {
       return toChange ? book.readToChange(books.mayWaitFor(book)) : book.read();
     } catch (IOException e) {
@@ -72,7 +72,7 @@ final class PoolRows {
     }
   }
 
-  private Tables change(PoolBook book) {
+  private Tables change(PoolLog book) {
     try {
       return book.change(books.mayWaitFor(book));
     } catch (IOException e) {
@@ -85,7 +85,7 @@ final class PoolRows {
     if (row == null) {
       return NOTHING;
     }
-    PoolBook book = book(row);
+    PoolLog book = book(row);
     return book == null ? home() : read(book, changes);
   }
 
@@ -94,7 +94,7 @@ final class PoolRows {
     PoolRow row =
         find(pool)
             .orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists"));
-    PoolBook book = book(row);
+    PoolLog book = book(row);
     return book == null ? home() : change(book);
   }
 
@@ -106,7 +106,7 @@ final class PoolRows {
         last = pool;
       }
     }
-    PoolBook book = last == null ? null : book(last);
+    PoolLog book = last == null ? null : book(last);
     return book == null ? NOTHING : read(book, false);
   }
 
@@ -115,7 +115,7 @@ final class PoolRows {
     return () -> Stream.concat(booksByUse().map(book -> read(book, false)), homes()).iterator();
   }
 
-  private Stream<PoolBook> booksByUse() {
+  private Stream<PoolLog> booksByUse() {
     List<PoolRow> order = new ArrayList<>(pools);
     order.sort((a, b) -> Long.compare(books.lastUse(b.id()), books.lastUse(a.id())));
     return order.stream().map(this::book).flatMap(Stream::ofNullable);
@@ -135,7 +135,7 @@ final class PoolRows {
     if (row == null) {
       return false;
     }
-    PoolBook book = book(row);
+    PoolLog book = book(row);
     return book == null ? place == home : read(book, false) == place;
   }
 
@@ -148,13 +148,13 @@ final class PoolRows {
     return where(condition).<CatalogTx>map(this::change).or(() -> homes().findFirst());
   }
 
-  private Optional<PoolBook> where(Predicate<Tables> condition) {
+  private Optional<PoolLog> where(Predicate<Tables> condition) {
     return booksByUse().filter(book -> condition.test(read(book, false))).findFirst();
   }
 
   /// A pool as its books have it, under the name and at the place that the home has.
   PoolRow whole(PoolRow row) {
-    PoolBook book = book(row);
+    PoolLog book = book(row);
     PoolRow own = book == null ? null : read(book, changes).pools.get(row.id());
     return own == null
         ? row

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.EngineConfig;
@@ -9,7 +9,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.books.PoolBook.Place;
+import io.varve.engine.internal.metadata.PoolLog.Place;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.OwnIntents;
@@ -41,14 +41,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// **Threads.** Transactions of one engine run one after another. Those of several programs exclude
 /// each other only while one of them writes to the same pool.
-public final class Books implements Rows {
+public final class MetadataLogs implements Rows {
   private final PoolLocks locks;
   private final Catalog home;
-  private final BookCopies copies;
-  private final HomeCopy homeCopy;
+  private final LogCache copies;
+  private final CatalogMirror homeCopy;
   private final OwnIntents own;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Map<UUID, PoolBook> open = new LinkedHashMap<>();
+  private final Map<UUID, PoolLog> open = new LinkedHashMap<>();
 
   /// Pools of which the home has no rows that their books lack.
   private final Set<UUID> joined = new HashSet<>();
@@ -65,18 +65,18 @@ public final class Books implements Rows {
 
   private long poolsAt;
 
-  private Books(EngineConfig config, PoolLocks locks) {
+  private MetadataLogs(EngineConfig config, PoolLocks locks) {
     this.locks = locks;
     this.home = config.catalog();
-    this.copies = new BookCopies(config.home());
-    this.homeCopy = new HomeCopy(home);
+    this.copies = new LogCache(config.home());
+    this.homeCopy = new CatalogMirror(home);
     this.own = new OwnIntents(config.home());
   }
 
   /// What the parts of an engine share.
   public static Context context(EngineConfig config) {
     PoolLocks locks = new PoolLocks(config);
-    return new Context(config, locks, new Books(config, locks));
+    return new Context(config, locks, new MetadataLogs(config, locks));
   }
 
   @Override
@@ -105,7 +105,7 @@ public final class Books implements Rows {
                   : attempt(work, pools(), null, changes, alone);
           open.values().forEach(this::copy);
           return result;
-        } catch (AgainException again) {
+        } catch (RetryTransactionException again) {
           withHome |= again.needsHome();
           poolsAt = 0;
           if (again.pool() != null) {
@@ -117,11 +117,11 @@ public final class Books implements Rows {
             });
           }
           // The home's lock comes before those of the books.
-          open.values().forEach(PoolBook::end);
+          open.values().forEach(PoolLog::end);
         }
       }
     } finally {
-      open.values().forEach(PoolBook::end);
+      open.values().forEach(PoolLog::end);
       lock.unlock();
     }
   }
@@ -136,7 +136,7 @@ public final class Books implements Rows {
   }
 
   /// From the first copy on, the rows of the home are none that only it knows: see [#join].
-  private void copy(PoolBook book) {
+  private void copy(PoolLog book) {
     UUID pool = book.site().row().id();
     boolean own = home.takesCopies() && joined.contains(pool) && !book.isCopy();
     if (own && copied.add(pool) && !copies.exists(pool)) {
@@ -156,11 +156,11 @@ public final class Books implements Rows {
     boolean committing = false;
     boolean done = false;
     try {
-      PoolRows places = new PoolRows(this, pools, rows, changes);
+      PoolRouter places = new PoolRouter(this, pools, rows, changes);
       alone.stream().filter(pool -> places.find(pool).isPresent()).forEach(places::change);
-      T result = work.run(new BooksTx(places));
+      T result = work.run(new RoutingTx(places));
       committing = true;
-      for (PoolBook book : open.values()) {
+      for (PoolLog book : open.values()) {
         book.commit();
       }
       done = true;
@@ -169,11 +169,11 @@ public final class Books implements Rows {
       throw new UncheckedIOException(e);
     } finally {
       if (!done) {
-        open.values().forEach(PoolBook::undo);
+        open.values().forEach(PoolLog::undo);
         forgetJoined(joinedBefore);
         if (committing) {
           // Those of one pool may have it in their file.
-          open.values().forEach(PoolBook::forget);
+          open.values().forEach(PoolLog::forget);
         }
       }
     }
@@ -189,18 +189,18 @@ public final class Books implements Rows {
     }
   }
 
-  /// Books are waited for in the order of their pools' ids, so that two programs never wait for
-  /// each other.
-  boolean mayWaitFor(PoolBook book) {
+  /// MetadataLogs are waited for in the order of their pools' ids, so that two programs never wait
+  /// for each other.
+  boolean mayWaitFor(PoolLog book) {
     UUID pool = book.site().row().id();
     return open.entrySet().stream()
         .noneMatch(each -> each.getValue().isHeld() && each.getKey().compareTo(pool) > 0);
   }
 
   /// What is known of a pool whose books cannot be read any more.
-  PoolBook away(PoolBook book, IOException why) {
+  PoolLog away(PoolLog book, IOException why) {
     PoolSite site = book.site();
-    PoolBook copy =
+    PoolLog copy =
         copies.exists(site.row().id())
             ? copies.of(site, unreadable(site, why), locks)
             : book.asCopy(unreadable(site, why));
@@ -210,7 +210,7 @@ public final class Books implements Rows {
 
   /// A pool is at another place from now on.
   void moved(UUID pool) {
-    PoolBook book = open.remove(pool);
+    PoolLog book = open.remove(pool);
     if (book != null) {
       book.undo();
       book.end();
@@ -226,24 +226,24 @@ public final class Books implements Rows {
   /// the home has its rows.
   ///
   /// @param rows of the home; null where they may not be asked
-  @Nullable PoolBook of(PoolRow pool, @Nullable CatalogTx rows) throws IOException {
+  @Nullable PoolLog of(PoolRow pool, @Nullable CatalogTx rows) throws IOException {
     PoolSite site = new PoolSite(pool);
     if (!site.virtual()) {
       return null;
     }
-    PoolBook known = open.get(pool.id());
+    PoolLog known = open.get(pool.id());
     if (known != null && isUsable(known, site)) {
       uses.put(pool.id(), ++clock);
       return known;
     }
-    PoolBook found = find(site, rows, known);
+    PoolLog found = find(site, rows, known);
     if (found != null) {
       open.put(pool.id(), found);
     }
     return found;
   }
 
-  private static boolean isUsable(PoolBook book, PoolSite site) {
+  private static boolean isUsable(PoolLog book, PoolSite site) {
     try {
       return book.isUsable(site);
     } catch (IOException | VarveException _) {
@@ -252,19 +252,19 @@ public final class Books implements Rows {
   }
 
   /// @param before what this engine knows of them
-  private @Nullable PoolBook find(
-      PoolSite site, @Nullable CatalogTx rows, @Nullable PoolBook before) throws IOException {
+  private @Nullable PoolLog find(PoolSite site, @Nullable CatalogTx rows, @Nullable PoolLog before)
+      throws IOException {
     try {
       site.requirePresent();
       if (!PoolFile.read(site.root()).hasBooks()) {
         if (rows == null) {
-          throw AgainException.withHome();
+          throw RetryTransactionException.withHome();
         }
-        if (!new Takeover(site, rows, locks, own).run()) {
+        if (!new PoolV1Migration(site, rows, locks, own).run()) {
           return null;
         }
       }
-      PoolBook own = new PoolBook(new Place(site, fileOf(site), null), locks);
+      PoolLog own = new PoolLog(new Place(site, fileOf(site), null), locks);
       own.read();
       join(own, rows);
       return own;
@@ -279,14 +279,14 @@ public final class Books implements Rows {
         return copies.of(site, gone, locks);
       }
       if (rows == null) {
-        throw AgainException.withHome();
+        throw RetryTransactionException.withHome();
       }
       return null;
     }
   }
 
   /// The home of a second user may have rows of a pool that was taken over from another one.
-  private void join(PoolBook book, @Nullable CatalogTx rows) throws IOException {
+  private void join(PoolLog book, @Nullable CatalogTx rows) throws IOException {
     UUID pool = book.site().row().id();
     if (joined.contains(pool)) {
       return;
@@ -297,12 +297,12 @@ public final class Books implements Rows {
       return;
     }
     if (rows == null) {
-      throw AgainException.withHome();
+      throw RetryTransactionException.withHome();
     }
     boolean done = false;
     try {
       if (!rows.layersOfPool(pool).isEmpty()) {
-        new Takeover(book.site(), rows, locks, own).join(book, !home.takesCopies());
+        new PoolV1Migration(book.site(), rows, locks, own).join(book, !home.takesCopies());
       }
       done = true;
       joined.add(pool);
@@ -315,13 +315,13 @@ public final class Books implements Rows {
     }
   }
 
-  private static BookFile fileOf(PoolSite site) {
-    return new BookFile(site.root().resolve(BookFile.NAME), site.row().id());
+  private static LogFile fileOf(PoolSite site) {
+    return new LogFile(site.root().resolve(LogFile.NAME), site.row().id());
   }
 
   private static VarveException unreadable(PoolSite site, IOException e) {
     String name = site.row().name();
-    if (!(e instanceof NoSuchFileException || e instanceof DamagedBooksException)) {
+    if (!(e instanceof NoSuchFileException || e instanceof DamagedLogException)) {
       VarveException why = Problems.of(e);
       return new StoreException(
           why.code(),
@@ -341,7 +341,7 @@ public final class Books implements Rows {
   /// Begins the books of a pool that is new to the home. Those of a pool that has some stay.
   void begin(PoolRow pool) throws IOException {
     PoolSite site = new PoolSite(pool);
-    if (!Files.exists(site.root().resolve(BookFile.NAME))) {
+    if (!Files.exists(site.root().resolve(LogFile.NAME))) {
       write(site, pool, new Tables());
     }
   }
@@ -364,7 +364,7 @@ public final class Books implements Rows {
     try {
       fileOf(site).read(new Tables());
       return null;
-    } catch (DamagedBooksException | NoSuchFileException e) {
+    } catch (DamagedLogException | NoSuchFileException e) {
       return unreadable(site, e);
     }
   }
@@ -372,7 +372,7 @@ public final class Books implements Rows {
   @Override
   public boolean hadBooks(PoolSite site) {
     UUID pool = site.row().id();
-    return Files.exists(site.root().resolve(BookFile.NAME))
+    return Files.exists(site.root().resolve(LogFile.NAME))
         || copies.exists(pool)
         || home.<Boolean>inTransaction(tx -> tx.layersOfPool(pool).isEmpty());
   }
@@ -381,12 +381,12 @@ public final class Books implements Rows {
   public void renew(PoolSite site) throws IOException {
     lock.lock();
     try {
-      PoolBook known = open.remove(site.row().id());
+      PoolLog known = open.remove(site.row().id());
       Tables tables = known == null ? copies.of(site.row().id()) : known.read();
       // What was under way then is judged by the files.
       tables.intents.clear();
       tables.jobs.clear();
-      Path file = site.root().resolve(BookFile.NAME);
+      Path file = site.root().resolve(LogFile.NAME);
       if (Files.exists(file)) {
         new SetAside(site).take(file);
       }

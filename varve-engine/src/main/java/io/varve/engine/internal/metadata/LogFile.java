@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Ownership;
@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 /// write.
 ///
 /// When most of the file is outdated, it is written anew beside it and replaces it.
-final class BookFile {
+final class LogFile {
   static final String NAME = Rows.FILE_NAME;
   private static final String HEADER = "varve-books\t1\t";
 
@@ -67,7 +67,7 @@ final class BookFile {
 
   private byte[] lastLine = new byte[0];
 
-  BookFile(Path path, UUID pool) {
+  LogFile(Path path, UUID pool) {
     this.path = path;
     this.header = HEADER + pool + "\n";
   }
@@ -85,7 +85,7 @@ final class BookFile {
   /// Brings the tables up to the file. Returns false if there was nothing new.
   ///
   /// @throws java.nio.file.NoSuchFileException if there is none
-  /// @throws DamagedBooksException if it is damaged
+  /// @throws DamagedLogException if it is damaged
   boolean read(Tables tables) throws IOException {
     try (FileStorage file = FileStorage.open(path, FileAccess.READ_ONLY, LockMode.NONE)) {
       if (file.fileKey().equals(key) && isAsRead(file)) {
@@ -98,7 +98,7 @@ final class BookFile {
       // What is known stays where the file turns out to be damaged.
       Tables fresh = new Tables();
       if (!apply(bytes(file, 0, file.size()), fresh)) {
-        throw new DamagedBooksException(path + " contains no transaction");
+        throw new DamagedLogException(path + " contains no transaction");
       }
       tables.takeAll(fresh);
       key = file.fileKey();
@@ -113,7 +113,7 @@ final class BookFile {
 
   private byte[] bytes(FileStorage file, long from, long to) throws IOException {
     if (to - from > LONGEST) {
-      throw new DamagedBooksException(path + " is too long: " + to + " bytes");
+      throw new DamagedLogException(path + " is too long: " + to + " bytes");
     }
     ByteBuffer bytes = ByteBuffer.allocate((int) (to - from));
     file.read(from, bytes);
@@ -122,7 +122,7 @@ final class BookFile {
 
   /// Does what the whole transactions tell that follow the last known one. Returns false if there
   /// is none.
-  private boolean apply(byte[] bytes, Tables tables) throws DamagedBooksException {
+  private boolean apply(byte[] bytes, Tables tables) throws DamagedLogException {
     int done = 0;
     for (int next = endOfOne(bytes, 0); next > 0; next = endOfOne(bytes, done)) {
       apply(bytes, done, next, tables);
@@ -133,7 +133,7 @@ final class BookFile {
       number++;
     }
     if (isFollowed(bytes, done)) {
-      throw new DamagedBooksException(path + " is damaged after byte " + (end + done));
+      throw new DamagedLogException(path + " is damaged after byte " + (end + done));
     }
     end += done;
     return done > 0;
@@ -202,24 +202,24 @@ final class BookFile {
     return ("=\t" + number + "\t" + hex + "\n").getBytes(StandardCharsets.US_ASCII);
   }
 
-  private void apply(byte[] bytes, int from, int to, Tables tables) throws DamagedBooksException {
+  private void apply(byte[] bytes, int from, int to, Tables tables) throws DamagedLogException {
     int line = from;
     if (end + from == 0) {
       line = endOfLine(bytes, 0);
       String first = text(bytes, 0, line) + "\n";
       if (!first.equals(header)) {
-        throw new DamagedBooksException(
+        throw new DamagedLogException(
             "%s begins with '%s', expected '%s'".formatted(path, first.strip(), header.strip()));
       }
     }
-    RowText rows = new RowText(bytes);
+    RowCodec rows = new RowCodec(bytes);
     try {
       for (int next = endOfLine(bytes, line); next < to; next = endOfLine(bytes, line)) {
         rows.read(line, next - 1, tables);
         line = next;
       }
     } catch (IllegalArgumentException e) {
-      throw new DamagedBooksException(
+      throw new DamagedLogException(
           "%s at byte %d: %s".formatted(path, end + line, e.getMessage()), e);
     }
     lastLine = Arrays.copyOfRange(bytes, line, to);
@@ -282,7 +282,7 @@ final class BookFile {
     private final StringBuilder text = new StringBuilder();
 
     void row(Table<?> table, Object id, @Nullable Object row) {
-      RowText.write(text, table, id, row);
+      RowCodec.write(text, table, id, row);
     }
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
@@ -12,7 +12,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.books.Tables.IoRow;
+import io.varve.engine.internal.metadata.Tables.IoRow;
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Gives a program's own catalog the rows of virtual pools, as they change: for what else the
 /// program does with them. Nothing in the engine relies on these copies.
-final class HomeCopy {
+final class CatalogMirror {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
   private final Catalog home;
@@ -31,7 +31,7 @@ final class HomeCopy {
   /// Pools whose copy was made whole since this engine began.
   private final Set<UUID> whole = new HashSet<>();
 
-  HomeCopy(Catalog home) {
+  CatalogMirror(Catalog home) {
     this.home = home;
   }
 

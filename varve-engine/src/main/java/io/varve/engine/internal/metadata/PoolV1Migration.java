@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
@@ -7,7 +7,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.books.Tables.IoRow;
+import io.varve.engine.internal.metadata.Tables.IoRow;
 import io.varve.engine.internal.pool.OwnIntents;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -24,14 +24,14 @@ import java.util.UUID;
 ///
 /// From then on the pool is of version 2, which programs that look for its rows in their own
 /// catalogs refuse to open. Cut short before that, it begins anew.
-final class Takeover {
+final class PoolV1Migration {
   private final PoolSite site;
   private final CatalogTx home;
   private final PoolLocks locks;
   private final OwnIntents own;
 
   /// @param own where the home has what its verbs do beyond a pool
-  Takeover(PoolSite site, CatalogTx home, PoolLocks locks, OwnIntents own) {
+  PoolV1Migration(PoolSite site, CatalogTx home, PoolLocks locks, OwnIntents own) {
     this.site = site;
     this.home = home;
     this.locks = locks;
@@ -52,7 +52,7 @@ final class Takeover {
       for (IntentRow intent : rows.intents.all()) {
         own.note(intent.id(), intent.args());
       }
-      new BookFile(site.root().resolve(BookFile.NAME), site.row().id()).writeWhole(rows);
+      new LogFile(site.root().resolve(LogFile.NAME), site.row().id()).writeWhole(rows);
       PoolFile old = PoolFile.read(site.root());
       old.withBooks(true).write(site.root());
       return true;
@@ -64,7 +64,7 @@ final class Takeover {
   /// Adds the disks that only this home knows, and whose files are there.
   ///
   /// @param forget the home is to have no rows of the pool any more
-  void join(PoolBook book, boolean forget) throws IOException {
+  void join(PoolLog book, boolean forget) throws IOException {
     Tables known;
     try {
       known = book.change(true);

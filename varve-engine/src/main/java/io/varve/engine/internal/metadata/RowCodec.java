@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
@@ -10,7 +10,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.books.Tables.IoRow;
+import io.varve.engine.internal.metadata.Tables.IoRow;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.GuestIo;
@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 ///   bytes, writes, bytes, flushes, punches, bytes |
 ///
 /// Times are milliseconds, points in time since 1970 UTC.
-final class RowText {
+final class RowCodec {
   private static final int ID_LENGTH = 36;
   private static final String LAYER_FILE = ".qcow2";
 
@@ -71,7 +71,7 @@ final class RowText {
   private final @Nullable UUID[] last = new @Nullable UUID[8];
 
   /// A reader of lines.
-  RowText(byte[] bytes) {
+  RowCodec(byte[] bytes) {
     this.bytes = bytes;
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.books;
+package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
@@ -23,12 +23,12 @@ import java.util.UUID;
 import java.util.function.Function;
 
 /// One transaction over all pools: each row is read and written where its pool has it.
-final class BooksTx implements CatalogTx {
+final class RoutingTx implements CatalogTx {
   private static final Tables NOTHING = new Tables();
 
-  private final PoolRows pools;
+  private final PoolRouter pools;
 
-  BooksTx(PoolRows pools) {
+  RoutingTx(PoolRouter pools) {
     this.pools = pools;
   }
 
