@@ -13,6 +13,7 @@ import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.metadata.Tables.IoRow;
+import io.varve.engine.internal.row.RawRow;
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -97,7 +98,9 @@ final class CatalogMirror {
       tx.removeMember(member);
       return;
     }
-    UUID id = (UUID) change.id;
+    if (!(change.id instanceof UUID id)) {
+      return;
+    }
     if (change.table == tables.disks) {
       tx.deleteDisk(id);
     } else if (change.table == tables.layers) {
@@ -157,6 +160,7 @@ final class CatalogMirror {
         tx.resetDiskIo(io.disk());
         tx.addDiskIo(io.disk(), io.io());
       }
+      case RawRow _ -> {}
       default -> throw new IllegalArgumentException("no row: " + row);
     }
   }

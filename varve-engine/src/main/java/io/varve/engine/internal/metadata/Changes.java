@@ -26,6 +26,10 @@ final class Changes {
     }
   }
 
+  void forEachPrevious(java.util.function.Consumer<Object> reader) {
+    before.values().stream().filter(java.util.Objects::nonNull).forEach(reader);
+  }
+
   boolean none() {
     return before.isEmpty();
   }

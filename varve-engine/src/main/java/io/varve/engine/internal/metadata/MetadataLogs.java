@@ -42,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 /// **Threads.** Transactions of one engine run one after another. Those of several programs exclude
 /// each other only while one of them writes to the same pool.
 public final class MetadataLogs implements Rows {
+  private final Path externalLogs;
   private final PoolLocks locks;
   private final Catalog home;
   private final LogCache copies;
@@ -66,6 +67,7 @@ public final class MetadataLogs implements Rows {
   private long poolsAt;
 
   private MetadataLogs(EngineConfig config, PoolLocks locks) {
+    this.externalLogs = config.home().resolve("external");
     this.locks = locks;
     this.home = config.catalog();
     this.copies = new LogCache(config.home());
@@ -243,6 +245,24 @@ public final class MetadataLogs implements Rows {
     return found;
   }
 
+  /// The log in the home that stores the feature rows of an external pool.
+  PoolLog homeLog(PoolRow pool) throws IOException {
+    PoolLog log = open.get(pool.id());
+    if (log == null) {
+      PoolSite site = new PoolSite(pool);
+      Path path = externalLogs.resolve(pool.id().toString());
+      io.varve.engine.file.AtomicFile.createFolder(externalLogs);
+      try (PoolLocks.Held _ = locks.books(site)) {
+        if (!Files.exists(path)) {
+          new LogFile(path, pool.id()).writeWhole(new Tables());
+        }
+      }
+      log = new PoolLog(new Place(site, new LogFile(path, pool.id()), null), locks);
+      open.put(pool.id(), log);
+    }
+    return log;
+  }
+
   private static boolean isUsable(PoolLog book, PoolSite site) {
     try {
       return book.isUsable(site);
@@ -401,7 +421,9 @@ public final class MetadataLogs implements Rows {
   public void close() {
     lock.lock();
     try {
-      open.values().stream().filter(book -> !book.isCopy()).forEach(copies::keep);
+      open.values().stream()
+          .filter(book -> !book.isCopy() && book.site().virtual())
+          .forEach(copies::keep);
       open.clear();
     } finally {
       lock.unlock();

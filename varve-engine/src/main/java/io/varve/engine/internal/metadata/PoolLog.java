@@ -168,6 +168,7 @@ final class PoolLog {
     if (tables.changes.none()) {
       return;
     }
+    tables.deleteOrphans();
     boolean done = false;
     try {
       place.own().append(tables);
@@ -182,7 +183,9 @@ final class PoolLog {
 
   /// What the transaction has changed goes to a program's own catalog too.
   void copyTo(CatalogMirror home) {
-    home.bring(place.site().row().id(), tables);
+    if (site().virtual()) {
+      home.bring(place.site().row().id(), tables);
+    }
   }
 
   /// Another book of the transaction failed: what this one has in its file is open.

@@ -80,6 +80,26 @@ final class PoolRouter {
     }
   }
 
+  /// The log that stores a pool's feature rows; for external storage it is in the home.
+  private @Nullable PoolLog log(PoolRow pool) {
+    try {
+      return new PoolSite(pool).virtual() ? book(pool) : books.homeLog(pool);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  Tables readLog(UUID pool) {
+    return find(pool).map(this::log).map(log -> read(log, changes)).orElse(NOTHING);
+  }
+
+  Tables changeLog(UUID pool) {
+    return change(
+        find(pool)
+            .map(this::log)
+            .orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists")));
+  }
+
   CatalogTx read(UUID pool) {
     PoolRow row = find(pool).orElse(null);
     if (row == null) {

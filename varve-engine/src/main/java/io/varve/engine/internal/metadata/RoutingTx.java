@@ -12,6 +12,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.row.RawRow;
+import io.varve.engine.internal.row.RawRows;
 import io.varve.engine.model.DiskIo;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
@@ -23,13 +25,34 @@ import java.util.UUID;
 import java.util.function.Function;
 
 /// One transaction over all pools: each row is read and written where its pool has it.
-final class RoutingTx implements CatalogTx {
+final class RoutingTx implements CatalogTx, RawRows {
   private static final Tables NOTHING = new Tables();
 
   private final PoolRouter pools;
 
   RoutingTx(PoolRouter pools) {
     this.pools = pools;
+  }
+
+  @Override
+  public Optional<RawRow> rawRow(UUID pool, String kind, String key) {
+    return pools.readLog(pool).raw.find(new Tables.RawKey(kind, key));
+  }
+
+  @Override
+  public List<RawRow> rawRows(UUID pool, String kind) {
+    return pools.readLog(pool).rawByKind.get(kind, Comparator.comparing(RawRow::key));
+  }
+
+  @Override
+  public void putRawRow(UUID pool, RawRow row) {
+    pools.changeLog(pool).raw.put(row);
+  }
+
+  @Override
+  public boolean deleteRawRow(UUID pool, String kind, String key) {
+    return rawRow(pool, kind, key).isPresent()
+        && pools.changeLog(pool).raw.remove(new Tables.RawKey(kind, key));
   }
 
   @Override

@@ -11,6 +11,8 @@ import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.metadata.Tables.IoRow;
+import io.varve.engine.internal.row.RawRow;
+import io.varve.engine.internal.row.RowType;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.GuestIo;
@@ -21,7 +23,9 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.SnapshotKind;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -77,7 +81,14 @@ final class RowCodec {
 
   /// @param row null where it is gone
   static void write(StringBuilder out, Table<?> table, Object id, @Nullable Object row) {
-    if (row != null) {
+    if (row instanceof RawRow raw) {
+      out.append(raw.kind());
+      add(out, raw.key(), raw.owner());
+      add(out, raw.fields().toArray());
+    } else if (id instanceof Tables.RawKey key) {
+      out.append('-').append(key.kind());
+      add(out, key.key());
+    } else if (row != null) {
       out.append(table.name);
       addRow(out, row);
     } else {
@@ -173,7 +184,11 @@ final class RowCodec {
     String kind = plain(gone ? begin + 1 : begin, at);
     if (gone) {
       Table<?> table = table(kind, tables);
-      table.restore(table == tables.members ? member() : id(), null);
+      table.restore(
+          table == tables.raw
+              ? new Tables.RawKey(kind, text())
+              : table == tables.members ? member() : id(),
+          null);
       return;
     }
     switch (kind) {
@@ -188,8 +203,21 @@ final class RowCodec {
           tables.intents.take(new IntentRow(id(), id(), id(), text(), text(), number()));
       case "job" -> tables.jobs.take(job());
       case "io" -> tables.io.take(io());
-      default -> throw new IllegalArgumentException("no kind of row: " + kind);
+      default -> tables.raw.take(raw(kind));
     }
+  }
+
+  private RawRow raw(String kind) {
+    if (!RowType.isValidKind(kind)) {
+      throw new IllegalArgumentException("invalid row kind: " + kind);
+    }
+    String key = text();
+    UUID owner = idOrNull();
+    List<@Nullable String> fields = new ArrayList<>();
+    while (at < end) {
+      fields.add(textOrNull());
+    }
+    return new RawRow(kind, key, owner, fields);
   }
 
   private static Table<?> table(String kind, Tables tables) {
@@ -198,7 +226,7 @@ final class RowCodec {
         return table;
       }
     }
-    throw new IllegalArgumentException("no kind of row: " + kind);
+    return tables.raw;
   }
 
   private DiskRow disk() {

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.row.RawRow;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.SnapshotKind;
 import java.util.Comparator;
@@ -28,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 public final class Tables implements CatalogTx {
   /// What was read and written through Varve.
   record IoRow(UUID disk, DiskIo io) {}
+
+  /// Identifies a feature row.
+  record RawKey(String kind, String key) {}
 
   private record Named(UUID owner, String name) {}
 
@@ -69,6 +73,10 @@ public final class Tables implements CatalogTx {
   final Table<IntentRow> intents = new Table<>("intent", IntentRow.class, IntentRow::id, changes);
   final Table<JobRow> jobs = new Table<>("job", JobRow.class, JobRow::id, changes);
   final Table<IoRow> io = new Table<>("io", IoRow.class, IoRow::disk, changes);
+  final Table<RawRow> raw =
+      new Table<>("row", RawRow.class, r -> new RawKey(r.kind(), r.key()), changes);
+  final Table<RawRow>.Index rawByKind = raw.index(RawRow::kind);
+  final Table<RawRow>.Index rawByOwner = raw.index(RawRow::owner);
 
   private final Table<DiskRow>.Index disksByPool = disks.index(DiskRow::pool);
   private final Table<DiskRow>.Index disksByFamily = disks.index(DiskRow::family);
@@ -87,7 +95,8 @@ public final class Tables implements CatalogTx {
 
   /// In the order in which they can be filled: no row comes before the one that it belongs to.
   List<Table<?>> all() {
-    return List.of(pools, members, layers, disks, snapshots, holds, deleted, intents, jobs, io);
+    return List.of(
+        pools, members, layers, disks, snapshots, holds, deleted, intents, jobs, io, raw);
   }
 
   void clear() {
@@ -106,6 +115,28 @@ public final class Tables implements CatalogTx {
     intents.takeAll(other.intents);
     jobs.takeAll(other.jobs);
     io.takeAll(other.io);
+    raw.takeAll(other.raw);
+  }
+
+  /// Deletes the feature rows of the disks and snapshots that this transaction has removed.
+  void deleteOrphans() {
+    List<UUID> owners = new java.util.ArrayList<>();
+    changes.forEachPrevious(row -> {
+      switch (row) {
+        case DiskRow disk -> owners.add(disk.id());
+        case SnapshotRow snapshot -> owners.add(snapshot.id());
+        case DeletedRow trashed -> owners.add(trashed.snapshot());
+        default -> {}
+      }
+    });
+    for (UUID owner : owners) {
+      if (disks.get(owner) == null
+          && snapshots.get(owner) == null
+          && deleted.all().stream().noneMatch(row -> row.snapshot().equals(owner))) {
+        List.copyOf(rawByOwner.get(owner))
+            .forEach(row -> raw.remove(new RawKey(row.kind(), row.key())));
+      }
+    }
   }
 
   /// What the transaction has done holds.

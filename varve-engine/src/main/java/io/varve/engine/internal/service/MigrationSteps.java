@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.service;
+
+import io.varve.engine.internal.metadata.MigrationStep;
+import java.util.ArrayList;
+import java.util.List;
+
+/// The steps of the migration to pool format 3, in the order in which they run.
+final class MigrationSteps {
+  private MigrationSteps() {}
+
+  static List<MigrationStep> all() {
+    List<MigrationStep> steps = new ArrayList<>();
+    return steps;
+  }
+}
