@@ -16,5 +16,6 @@ module io.varve.ffi {
       io.varve.vm;
   exports io.varve.ffi.socket to
       io.varve.img,
+      io.varve.nbd,
       io.varve.server;
 }

@@ -11,6 +11,9 @@ module io.varve.image {
   requires static org.bouncycastle.provider;
 
   exports io.varve.image.chain;
+  exports io.varve.image.device to
+      io.varve.nbd,
+      io.varve.server;
   exports io.varve.image.diff;
   exports io.varve.image.chain.map;
   exports io.varve.image.chain.side;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import io.varve.ffi.socket.PeerProcess;
+import io.varve.image.device.DeviceClient;
+import io.varve.nbd.part.ClientExports;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.List;
@@ -8,7 +11,7 @@ import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /// One client, from its first byte to its last. Whatever it does, it costs this connection only.
-final class Connection implements Runnable {
+final class Connection implements Runnable, DeviceClient {
   private final NbdServer server;
   private final long number;
   private final PlainWire socket;
@@ -67,7 +70,10 @@ final class Connection implements Runnable {
       public Opened open(String name, Peer asking) throws IOException {
         server.opening().lock();
         try {
-          Opened opened = all.open(name, asking);
+          Opened opened =
+              all instanceof ClientExports own
+                  ? own.open(name, Connection.this)
+                  : all.open(name, asking);
           disk = opened.name();
           return opened;
         } finally {
@@ -84,6 +90,21 @@ final class Connection implements Runnable {
     } catch (IOException _) {
       // Nothing is left to end.
     }
+  }
+
+  @Override
+  public String protocol() {
+    return "nbd";
+  }
+
+  @Override
+  public long process() throws IOException {
+    return PeerProcess.of(socket.socket());
+  }
+
+  @Override
+  public void disconnect() {
+    end();
   }
 
   /// Waits until its disk is closed, unless this is its own thread.
