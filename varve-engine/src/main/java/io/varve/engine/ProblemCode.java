@@ -75,5 +75,8 @@ public enum ProblemCode {
   /// The VM runs, and the verb needs it to be off or started anew.
   VM_RUNS,
   /// No `varve serve` runs with this home.
-  NO_SERVER
+  NO_SERVER,
+  /// A shared file system revoked this process's lock. The operation stopped without cleanup, and
+  /// the lock's next holder completes it or rolls it back.
+  LOCK_LOST
 }

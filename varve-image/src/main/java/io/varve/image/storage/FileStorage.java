@@ -186,6 +186,12 @@ public final class FileStorage implements Storage {
     locks.acquire(lock);
   }
 
+  /// Takes a lock that conflicts with no image lock. A shared file system disables the descriptors
+  /// that held a lock when it evicts their host, and may leave the others writable.
+  public void takeMarkerLock() throws IOException {
+    locks.mark();
+  }
+
   boolean readElsewhere() throws IOException {
     return locks.readElsewhere();
   }

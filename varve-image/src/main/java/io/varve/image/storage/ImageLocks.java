@@ -17,6 +17,9 @@ final class ImageLocks {
   private static final long FIRST_BYTE = 100;
   private static final long BYTES = 105;
 
+  /// Outside QEMU's ranges, and never locked exclusively.
+  private static final long MARKER_BYTE = 300;
+
   private final String name;
   private final FileKey file;
   private final FileLocks locks;
@@ -52,6 +55,16 @@ final class ImageLocks {
               "shared \"" + unshared.qemuName() + "\"",
               "it is already open for " + unshared.doing());
         }
+      }
+    } catch (SystemCallException e) {
+      throw noLocks(e);
+    }
+  }
+
+  void mark() throws IOException {
+    try {
+      if (!locks.tryShared(MARKER_BYTE, 1)) {
+        throw inUse("\"write\"", "it is locked against writing");
       }
     } catch (SystemCallException e) {
       throw noLocks(e);

@@ -44,6 +44,7 @@ public final class Doctor {
           PoolSite.LAYERS,
           StateFolder.NAME,
           PoolSite.INDEX,
+          PoolSite.WORK,
           NewNames.FOLDER,
           NotesFile.RECEIVING,
           SetAside.FOLDER);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.vm.VmException;
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /// One call of the engine, with all that it calls in turn on its thread: what need not be found out
@@ -34,10 +36,14 @@ public final class Call {
   private final Map<String, VmException> silent;
   private final Map<Object, VarveException> unfinished;
 
+  private final AtomicReference<@Nullable VarveException> lostLock;
+
   private Call(
       @Nullable Set<Object> named,
       Map<String, VmException> silent,
-      Map<Object, VarveException> unfinished) {
+      Map<Object, VarveException> unfinished,
+      AtomicReference<@Nullable VarveException> lostLock) {
+    this.lostLock = lostLock;
     this.named = named;
     this.silent = silent;
     this.unfinished = unfinished;
@@ -46,7 +52,8 @@ public final class Call {
   private static Call now() {
     return NOW.isBound()
         ? NOW.get()
-        : new Call(null, new ConcurrentHashMap<>(), new ConcurrentHashMap<>());
+        : new Call(
+            null, new ConcurrentHashMap<>(), new ConcurrentHashMap<>(), new AtomicReference<>());
   }
 
   /// Runs a call; one within another is part of that.
@@ -59,7 +66,7 @@ public final class Call {
   /// @param subjects the ids of the disks, and the names of the VMs, that the caller means
   public static <T> T naming(Set<Object> subjects, Problems.Body<T> body) throws IOException {
     Call outer = now();
-    Call inner = new Call(Set.copyOf(subjects), outer.silent, outer.unfinished);
+    Call inner = new Call(Set.copyOf(subjects), outer.silent, outer.unfinished, outer.lostLock);
     return ScopedValue.where(NOW, inner).call(body::run);
   }
 
@@ -95,6 +102,18 @@ public final class Call {
 
   private static boolean isRecent(long nanos, long since) {
     return nanos - since > 0 && System.nanoTime() - nanos < RECENT;
+  }
+
+  /// Records that a lock was lost, so that the rest of this call changes nothing.
+  static void lostLock(VarveException failure) {
+    now().lostLock.set(failure);
+  }
+
+  static void requireNoLostLock() {
+    VarveException lost = NOW.isBound() ? NOW.get().lostLock.get() : null;
+    if (lost != null) {
+      throw new StoreException(lost.code(), lost.reason(), lost.cure(), lost.getCause());
+    }
   }
 
   /// True if the caller means this disk or VM, or whatever there is.

@@ -31,6 +31,10 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   }
 
   public UUID newId() {
+    return newId(config);
+  }
+
+  static UUID newId(EngineConfig config) {
     // The caller's supplier need not be safe for the threads of one verb.
     synchronized (config) {
       return config.ids().get();

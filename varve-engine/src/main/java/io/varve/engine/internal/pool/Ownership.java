@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.EnumSet;
@@ -16,8 +19,13 @@ import java.util.Set;
 ///
 /// @param mode as it was when it was looked at
 public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
+  private static final int ROOT = 0;
   private static final String USER = "uid";
   private static final String GROUP = "gid";
+  private static final String MODE = "mode";
+
+  /// Without the sticky bit, which would keep other users from emptying the folder.
+  private static final int FOLDER_BITS = 02777;
 
   private static final Set<PosixFilePermission> SHARED =
       EnumSet.of(
@@ -44,6 +52,18 @@ public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
     Set<PosixFilePermission> mode = EnumSet.copyOf(now.mode);
     like.mode.stream().filter(SHARED::contains).forEach(mode::add);
     like.giveTo(made, now, mode);
+  }
+
+  /// Creates a folder with the owner, group and mode of another one, including its set-group-ID
+  /// bit.
+  public static void createFolder(Path folder, Path like) throws IOException {
+    Files.createDirectory(folder);
+    String names = "unix:" + String.join(",", USER, GROUP, MODE);
+    Map<String, Object> wanted = Files.readAttributes(like, names);
+    if (!wanted.equals(Files.readAttributes(folder, names))) {
+      Files.setAttribute(folder, "unix:" + MODE, number(wanted, MODE) & FOLDER_BITS);
+      of(like).giveOwnerTo(folder);
+    }
   }
 
   /// Gives `temporary` the owner, group and mode of the file that it replaces. If there is none,
@@ -74,15 +94,44 @@ public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
     if (!newMode.equals(now.mode)) {
       Files.setPosixFilePermissions(file, newMode);
     }
+    if (now.group != group) {
+      // A user who is neither the owner nor in the group writes by an ACL, which the folder passes
+      // on to new files.
+      boolean needed = isWritableByGroup() && (now.user == user || now.user == ROOT);
+      change(file, GROUP, group, needed && !isWritableByAll());
+    }
+    if (now.user != user) {
+      change(file, USER, user, user != ROOT && !isWritableByGroup() && !isWritableByAll());
+    }
+  }
+
+  private boolean isWritableByGroup() {
+    return mode.contains(PosixFilePermission.GROUP_WRITE);
+  }
+
+  private boolean isWritableByAll() {
+    return mode.contains(PosixFilePermission.OTHERS_WRITE);
+  }
+
+  /// Only root may give a file away, so the users of a shared pool rely on its mode instead.
+  ///
+  /// @param needed whether that user or group could not write to the file otherwise
+  private static void change(Path file, String attribute, int id, boolean needed)
+      throws IOException {
     try {
-      if (now.group != group) {
-        Files.setAttribute(file, "unix:" + GROUP, group);
+      Files.setAttribute(file, "unix:" + attribute, id);
+    } catch (NoSuchFileException e) {
+      throw e;
+    } catch (FileSystemException e) {
+      if (needed) {
+        throw new StoreException(
+            ProblemCode.READ_ONLY,
+            "%s cannot be given to %s %d, which could not write to it otherwise: %s"
+                .formatted(file, attribute, id, e.getReason()),
+            "Run Varve as the owner of the disk's files and in their group, or as root with"
+                + " CAP_CHOWN (on NFS, with no_root_squash).",
+            e);
       }
-      if (now.user != user) {
-        Files.setAttribute(file, "unix:" + USER, user);
-      }
-    } catch (FileSystemException _) {
-      // Only root may give files away.
     }
   }
 }

@@ -15,6 +15,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -50,13 +51,23 @@ public final class PoolLocks {
   /// A lock that is held until it is closed.
   public static final class Held implements AutoCloseable {
     private final @Nullable Fd fd;
+    private final @Nullable Fence fence;
 
-    private Held(@Nullable Fd fd) {
+    private Held(@Nullable Fd fd, @Nullable Fence fence) {
       this.fd = fd;
+      this.fence = fence;
+    }
+
+    /// Returns the fence of a pool, family, job or log lock.
+    public Fence fence() {
+      return Objects.requireNonNull(fence, "this lock permits no changes");
     }
 
     @Override
     public void close() throws IOException {
+      if (fence != null) {
+        fence.close();
+      }
       if (fd != null) {
         fd.close();
       }
@@ -65,7 +76,7 @@ public final class PoolLocks {
 
   /// A lock on nothing.
   public static Held nothing() {
-    return new Held(null);
+    return new Held(null, null);
   }
 
   /// The family alone, for a verb.
@@ -110,7 +121,62 @@ public final class PoolLocks {
   /// The right to run a job, or null at once where a program has it. Stands beside all other locks,
   /// so that a job keeps no verb away.
   public @Nullable Held tryJob(PoolSite site, UUID job) throws IOException {
-    return take(lockFile(site), true, locks -> locks.tryExclusive(position(job), 1));
+    Taking taking = locks -> locks.tryExclusive(position(job), 1);
+    return fenced(site, LockScope.job(job), take(lockFile(site), true, taking), taking);
+  }
+
+  /// An action on files that no particular lock protects.
+  @FunctionalInterface
+  public interface FencedAction {
+    void run(Fence fence) throws IOException;
+  }
+
+  /// Runs an action whose changes are harmless whenever they happen, such as deleting files that
+  /// can never be needed again. It uses a lock that this thread holds in the pool, or a private
+  /// one.
+  public void withAnyFence(PoolSite site, FencedAction action) throws IOException {
+    Fence fence = Fence.innermost(site);
+    if (fence != null) {
+      action.run(fence);
+      return;
+    }
+
+    try (Held held = Objects.requireNonNull(tryJob(site, Context.newId(config)))) {
+      action.run(held.fence());
+    }
+  }
+
+  /// Removes the work folders of jobs that no longer run, and restores the reserve folder.
+  public void tidyWorkFolders(PoolSite site) throws IOException {
+    for (UUID job : WorkFolder.jobs(site)) {
+      Held held = tryJob(site, job);
+      if (held != null) {
+        held.close();
+      }
+    }
+    WorkFolder.prepare(site.root());
+  }
+
+  /// Returns the fence of the metadata log's lock, which the caller has just taken. See
+  /// [Fence#enter].
+  public Fence fenceLog(PoolSite site, Fence.Lock lock) throws IOException {
+    return Fence.enter(site, LockScope.LOG, lock, config);
+  }
+
+  /// Adds a fence to a lock that was just taken. Releases the lock if that fails.
+  private @Nullable Held fenced(PoolSite site, LockScope scope, @Nullable Held held, Taking renewal)
+      throws IOException {
+    if (held == null) {
+      return null;
+    }
+    Fd fd = Objects.requireNonNull(held.fd);
+    try {
+      return new Held(fd, Fence.enter(site, scope, () -> renewal.take(new FileLocks(fd)), config));
+    } catch (IOException | RuntimeException e) {
+      try (held) {
+        throw e;
+      }
+    }
   }
 
   /// Marks a snapshot as needed by a command that runs; [#isTaken] with its id finds the mark.
@@ -150,7 +216,8 @@ public final class PoolLocks {
   /// The same, or null at once where another program has it. A caller that has it reads the books
   /// anew.
   public @Nullable Held tryBooks(PoolSite site) throws IOException {
-    return lock(lockFile(site), true, locks -> locks.tryExclusive(BOOKS, 1));
+    Taking taking = locks -> locks.tryExclusive(BOOKS, 1);
+    return fenced(site, LockScope.LOG, lock(lockFile(site), true, taking), taking);
   }
 
   /// The whole pool alone, or null at once where a verb is at work in it.
@@ -182,13 +249,13 @@ public final class PoolLocks {
       // A read-only folder where nobody ever wrote: there is no one to exclude.
       return nothing();
     }
-    return take(
-        file,
-        exclusive,
-        locks ->
-            family == null
-                ? locks.tryExclusive(0, 1)
-                : locks.tryShared(0, 1) && lock(locks, position(family), exclusive));
+    if (family == null) {
+      Taking pool = locks -> locks.tryExclusive(0, 1);
+      return fenced(site, LockScope.POOL, take(file, true, pool), pool);
+    }
+    Taking own = locks -> lock(locks, position(family), exclusive);
+    Held held = take(file, exclusive, locks -> locks.tryShared(0, 1) && own.take(locks));
+    return fenced(site, LockScope.family(family, exclusive), held, own);
   }
 
   private static boolean lock(FileLocks locks, long position, boolean exclusive)
@@ -221,7 +288,7 @@ public final class PoolLocks {
       if (!taken) {
         return null;
       }
-      return new Held(fd);
+      return new Held(fd, null);
     } catch (SystemCallException e) {
       throw new IOException(file + ": the lock file cannot be locked: " + e.reason(), e);
     } finally {
@@ -247,6 +314,7 @@ public final class PoolLocks {
     Path file = folder.resolve(LOCK_FILE);
     open(file, false).close();
     Ownership.share(folder, file);
+    WorkFolder.prepare(folder);
   }
 
   /// The file that has the locks of a pool.

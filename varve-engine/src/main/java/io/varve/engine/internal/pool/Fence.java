@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.pool;
+
+import io.varve.engine.EngineConfig;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
+import io.varve.engine.file.AtomicFile;
+import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps a process that has lost a lock from changing the pool (ADR 38).
+///
+/// A shared file system passes the locks of an unreachable host to other hosts. When that host
+/// returns, its processes resume wherever they were. Three rules stop them:
+///
+/// 1. **Write only through a descriptor that holds a lock on that file** ([#openForWriting]). The
+///    file system disables such a descriptor when it revokes the lock.
+/// 2. **After taking an inner lock, confirm the outer ones** ([#confirmHeld]). Success proves that
+///    all were held together, so a later loss disables the inner descriptor too.
+/// 3. **Publish, replace and delete through a work folder**, which the lock's next holder removes
+///    before it reads anything. Renames into and out of a removed folder fail.
+///
+/// Each held lock has one fence, which is registered with the thread that took the lock. After a
+/// failed confirmation, every later one in the same engine call fails too, so no cleanup runs.
+///
+/// External storage is locked in the home, and its locks never pass to another host. Its fences
+/// have no work folder and change files directly.
+///
+/// File operations are thread-safe. Only [#replace], [#move] and [#write] flush.
+public final class Fence implements AutoCloseable {
+  private static final ThreadLocal<List<Fence>> HELD =
+      ThreadLocal.withInitial(CopyOnWriteArrayList::new);
+
+  /// A lock that this process has taken.
+  @FunctionalInterface
+  public interface Lock {
+    /// Sets the lock again on its original descriptor. Returns false or throws if it was lost.
+    boolean renew() throws IOException;
+  }
+
+  /// A [io.varve.engine.StepHook] that implements this can suspend an operation where no check
+  /// protects it: after a confirmation, and before each use of a work folder.
+  public interface Observer {
+    void unchecked(String position);
+  }
+
+  /// An action that another thread may run.
+  @FunctionalInterface
+  public interface Action {
+    void run() throws IOException;
+  }
+
+  private final PoolSite site;
+  private final LockScope scope;
+  private final Lock lock;
+  private final EngineConfig config;
+  private final List<Fence> held = HELD.get();
+  private final AtomicInteger entries = new AtomicInteger();
+  private @Nullable WorkFolder work;
+
+  private Fence(PoolSite site, LockScope scope, Lock lock, EngineConfig config) {
+    this.site = site;
+    this.scope = scope;
+    this.lock = lock;
+    this.config = config;
+  }
+
+  /// Fences off the earlier holders of a lock that the caller has just taken, and confirms the
+  /// outer locks. The caller closes the fence before it releases the lock.
+  static Fence enter(PoolSite site, LockScope scope, Lock lock, EngineConfig config)
+      throws IOException {
+    Fence fence = new Fence(site, scope, lock, config);
+    List<Path> stale = site.virtual() ? WorkFolder.conflicting(site, scope) : List.of();
+    confirmHeld();
+    if (!stale.isEmpty()) {
+      // Only the holder knows that the listed folders are stale.
+      fence.renew();
+      WorkFolder.revoke(site, scope, stale);
+    }
+    fence.held.add(fence);
+    return fence;
+  }
+
+  /// Returns the fence of a family that this thread has locked exclusively, by itself or with its
+  /// whole pool.
+  ///
+  /// @throws IllegalStateException if it has not
+  public static Fence of(PoolSite site, UUID family) {
+    for (Fence fence : HELD.get().reversed()) {
+      if (fence.isIn(site) && fence.scope.covers(family)) {
+        return fence;
+      }
+    }
+    throw new IllegalStateException("family " + family + " is not locked");
+  }
+
+  /// Returns the fence of this thread's innermost exclusive lock in a pool, if it has one.
+  static @Nullable Fence innermost(PoolSite site) {
+    for (Fence fence : HELD.get().reversed()) {
+      if (fence.isIn(site) && fence.scope.exclusive()) {
+        return fence;
+      }
+    }
+    return null;
+  }
+
+  private boolean isIn(PoolSite other) {
+    return site.row().id().equals(other.row().id()) && site.root().equals(other.root());
+  }
+
+  /// Makes an action run under this thread's locks in whichever thread runs it. The caller must
+  /// wait for the action before it releases them.
+  public static Action inheriting(Action action) {
+    List<Fence> outer = List.copyOf(HELD.get());
+    return () -> {
+      List<Fence> own = HELD.get();
+      HELD.set(new CopyOnWriteArrayList<>(outer));
+      try {
+        action.run();
+      } finally {
+        HELD.set(own);
+      }
+    };
+  }
+
+  /// Rule 2: confirms every lock that this thread holds.
+  ///
+  /// @throws StoreException with [ProblemCode#LOCK_LOST] if one was lost during this engine call
+  public static void confirmHeld() {
+    confirm(HELD.get());
+  }
+
+  private static void confirm(List<Fence> fences) {
+    Call.requireNoLostLock();
+    fences.forEach(Fence::renew);
+    if (!fences.isEmpty()) {
+      fences.getLast().observe("confirmed");
+    }
+  }
+
+  private void renew() {
+    try {
+      if (!lock.renew()) {
+        throw lost(null);
+      }
+    } catch (IOException e) {
+      throw lost(e);
+    }
+  }
+
+  private StoreException lost(@Nullable IOException cause) {
+    String pool = site.row().name();
+    StoreException lost =
+        new StoreException(
+            ProblemCode.LOCK_LOST,
+            "this process has lost its lock on pool '%s', so another host may have taken over"
+                .formatted(pool),
+            ("Check the connection to the storage, and remount it if necessary. The next operation"
+                    + " on the disk completes this one or rolls it back, as does: varve doctor %s"
+                    + " --fix.")
+                .formatted(pool),
+            cause);
+    Call.lostLock(lost);
+    return lost;
+  }
+
+  private void observe(String position) {
+    if (config.steps() instanceof Observer observer) {
+      observer.unchecked(position);
+    }
+  }
+
+  /// Rules 1 and 2: opens a file for writing, locks it, and confirms this thread's other locks.
+  ///
+  /// @param mode [LockMode#NONE] if another descriptor holds the image lock. This one then takes a
+  ///   lock that excludes nobody
+  public static FileStorage openForWriting(Path file, LockMode mode) throws IOException {
+    FileStorage storage = FileStorage.open(file, FileAccess.READ_WRITE, mode);
+    try {
+      if (mode == LockMode.NONE) {
+        storage.takeMarkerLock();
+      }
+      confirmHeld();
+      return storage;
+    } catch (IOException | RuntimeException e) {
+      try (storage) {
+        throw e;
+      }
+    }
+  }
+
+  /// Grants or removes write permission, durably. File systems apply a change of mode to the file
+  /// and not to a descriptor, so only a confirmation precedes it. A stale change loses no data: the
+  /// header decides whether a layer is frozen, and `doctor` repairs the mode.
+  public static void setWritable(Path file, boolean writable) throws IOException {
+    Call.requireNoLostLock();
+    HELD.get().forEach(Fence::renew);
+    Directories.setWritable(file, writable);
+  }
+
+  /// Returns the path at which to build a new file before [#publish] gives it its name. Nobody else
+  /// uses that path, so writes to it need no lock.
+  public Path staged(Path file) throws IOException {
+    String name = file.getFileName() + PoolSite.UNFINISHED;
+    return site.virtual() ? work().resolve(name) : file.resolveSibling(name);
+  }
+
+  /// Creates the [#staged] file, in place of an earlier one.
+  public FileStorage createStaged(Path file, LockMode mode) throws IOException {
+    Path staged = staged(file);
+    return fenced(
+        "create",
+        () -> {
+          try {
+            return FileStorage.create(staged, mode);
+          } catch (FileAlreadyExistsException _) {
+            Files.delete(staged);
+            return FileStorage.create(staged, mode);
+          }
+        });
+  }
+
+  /// Gives the [#staged] file or folder its name, atomically replacing any file of that name.
+  public void publish(Path file) throws IOException {
+    Path staged = staged(file);
+    fenced("publish", () -> rename(staged, file));
+  }
+
+  /// Like [#publish], but never replaces a file.
+  ///
+  /// @throws FileAlreadyExistsException if the name is taken
+  public void publishNew(Path file) throws IOException {
+    Path staged = staged(file);
+    if (fenced("publish", () -> link(staged, file))) {
+      Files.deleteIfExists(staged);
+    } else if (Files.exists(file)) {
+      throw new FileAlreadyExistsException(file.toString());
+    } else {
+      publish(file);
+    }
+  }
+
+  /// Deletes the [#staged] file. That includes `NAME.new` next to the file, where earlier releases
+  /// staged it.
+  public void discardStaged(Path file) throws IOException {
+    String name = file.getFileName() + PoolSite.UNFINISHED;
+    delete(file.resolveSibling(name));
+    WorkFolder own;
+    synchronized (this) {
+      own = work;
+    }
+    if (own != null) {
+      Files.deleteIfExists(own.path().resolve(name));
+    }
+  }
+
+  /// Creates or replaces a small file atomically and durably. It keeps its owner and mode.
+  public void write(Path file, byte[] content) throws IOException {
+    write(file, content, staged -> Ownership.inherit(file, staged));
+  }
+
+  /// Like [#write(Path, byte\[\])], with another way to set the owner and mode.
+  public void write(Path file, byte[] content, AtomicFile.Preparation preparation)
+      throws IOException {
+    try (FileStorage storage = createStaged(file, LockMode.NONE)) {
+      preparation.prepare(storage.path());
+      storage.write(0, ByteBuffer.wrap(content));
+      storage.flush();
+    }
+    publish(file);
+    Directories.flush(LayerFiles.folderOf(file));
+  }
+
+  /// Deletes a file or an empty folder. Returns false if it does not exist.
+  public boolean delete(Path file) throws IOException {
+    if (!site.virtual()) {
+      return Files.deleteIfExists(file);
+    }
+    if (Files.notExists(file, LinkOption.NOFOLLOW_LINKS)) {
+      return false;
+    }
+    Path doomed = newEntry();
+    try {
+      fenced("delete", () -> rename(file, doomed));
+    } catch (NoSuchFileException _) {
+      return false;
+    }
+    Files.deleteIfExists(doomed);
+    return true;
+  }
+
+  /// Renames a file, atomically replacing any file at the target. The new name is durable on
+  /// return; the removal of the old one is not.
+  ///
+  /// The file must never be only in the work folder, whose contents the next holder deletes. So it
+  /// is linked there and renamed out, and then loses its old name. A crash may leave it with both
+  /// names; repeating the call then removes the old one.
+  public void replace(Path from, Path to) throws IOException {
+    if (!isSameFile(from, to)) {
+      Path link = site.virtual() ? newEntry() : null;
+      // A file system without hard links cannot be shared, so a plain rename is safe there.
+      Path source = link != null && fenced("link", () -> link(from, link)) ? link : from;
+      if (source.equals(from)) {
+        confirm(held);
+      }
+      fenced("replace", () -> rename(source, to));
+    }
+    Directories.flush(LayerFiles.folderOf(to));
+    if (isSameFile(from, to)) {
+      delete(from);
+    }
+  }
+
+  /// Like [#replace], and the removal of the old name is durable too.
+  public void move(Path from, Path to) throws IOException {
+    replace(from, to);
+    Directories.flush(LayerFiles.folderOf(from));
+  }
+
+  /// Renames a folder that belongs to one operation and has a unique name. A folder cannot be
+  /// linked, but this one fences itself: recovery renames or removes it, and a stale rename fails.
+  public static void renameOwnFolder(Path from, Path to) throws IOException {
+    confirmHeld();
+    rename(from, to);
+  }
+
+  /// Returns true if both paths exist and are hard links to one file.
+  public static boolean isSameFile(Path one, Path other) throws IOException {
+    return Files.exists(one) && Files.exists(other) && Files.isSameFile(one, other);
+  }
+
+  private static Path rename(Path from, Path to) throws IOException {
+    return Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /// Returns false if the file system does not link this file.
+  private static boolean link(Path existing, Path link) throws IOException {
+    try {
+      Files.createLink(link, existing);
+      return true;
+    } catch (FileAlreadyExistsException | NoSuchFileException e) {
+      throw e;
+    } catch (FileSystemException | UnsupportedOperationException _) {
+      // Java does not report the error number. A lasting failure also fails the caller's rename.
+      return false;
+    }
+  }
+
+  private Path newEntry() throws IOException {
+    return work().resolve(Integer.toString(entries.incrementAndGet()));
+  }
+
+  /// Creates the work folder on first use. The confirmation after that proves that any later holder
+  /// of the lock will find the folder.
+  private synchronized Path work() throws IOException {
+    if (!scope.exclusive()) {
+      throw new IllegalStateException("a shared lock does not permit changes");
+    }
+    WorkFolder own = work;
+    if (own == null) {
+      own = WorkFolder.create(site, scope, Context.newId(config));
+      try {
+        confirm(held);
+      } catch (RuntimeException e) {
+        own.release();
+        throw e;
+      }
+      work = own;
+    }
+    return own.path();
+  }
+
+  /// Runs an operation on the work folder, and reports a lost lock if that is why it failed.
+  private <T> T fenced(String position, Problems.Body<T> operation) throws IOException {
+    Call.requireNoLostLock();
+    observe(position);
+    try {
+      return operation.run();
+    } catch (IOException e) {
+      if (site.virtual() && Files.notExists(work())) {
+        throw lost(e);
+      }
+      throw e;
+    }
+  }
+
+  /// Removes the work folder, with any staged files that were not published.
+  @Override
+  public synchronized void close() {
+    held.remove(this);
+    if (work != null) {
+      work.release();
+      work = null;
+    }
+  }
+}
