@@ -10,6 +10,9 @@ module io.varve.server {
   requires io.varve.nbd;
   requires jdk.net;
   requires org.apache.httpcomponents.core5.httpcore5;
+  requires org.bouncycastle.pkix;
+  requires org.bouncycastle.provider;
+  requires org.eclipse.jetty.server;
   requires tools.jackson.core;
 
   exports io.varve.server to

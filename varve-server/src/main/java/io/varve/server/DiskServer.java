@@ -16,7 +16,6 @@ import io.varve.server.disk.GuestResets;
 import io.varve.server.disk.GuestReverts;
 import io.varve.server.disk.Offers;
 import io.varve.server.disk.ServedDisks;
-import io.varve.server.http.HttpListener;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,7 +40,7 @@ public final class DiskServer implements Closeable {
   private final DiskHost host;
   private final ExportPlaces places;
   private final NbdServer nbd;
-  private final HttpListener api;
+  private final ApiServer api;
   private final Path socket;
   private final Upkeep upkeep;
   private final ClientNotes clients;
@@ -52,7 +51,7 @@ public final class DiskServer implements Closeable {
       DiskHost host,
       ExportPlaces places,
       NbdServer nbd,
-      HttpListener api,
+      ApiServer api,
       Path socket,
       Upkeep upkeep,
       ClientNotes clients,
@@ -84,7 +83,13 @@ public final class DiskServer implements Closeable {
     }
     Locks locks = Locks.take(options);
     try {
-      return start(varve, options, commands, verbs, locks);
+      ApiServer api = ApiServer.bind(options);
+      try {
+        return start(varve, options, commands, verbs, locks, api);
+      } catch (IOException | RuntimeException e) {
+        api.close();
+        throw e;
+      }
     } catch (IOException | RuntimeException e) {
       locks.close();
       throw e;
@@ -92,11 +97,15 @@ public final class DiskServer implements Closeable {
   }
 
   private static DiskServer start(
-      Varve varve, ServeOptions options, Commands commands, RunningVerbs verbs, Locks locks)
+      Varve varve,
+      ServeOptions options,
+      Commands commands,
+      RunningVerbs verbs,
+      Locks locks,
+      ApiServer api)
       throws IOException {
     Path socket = options.folder().resolve(ServeLink.SOCKET);
     Path disks = options.folder().resolve(ServeLink.DISKS);
-    Files.deleteIfExists(socket);
     Files.deleteIfExists(disks);
     DiskHost host = DiskHost.of(varve);
     Offers offers = Offers.read(options.home().resolve(OFFERS));
@@ -120,18 +129,16 @@ public final class DiskServer implements Closeable {
       letIn(disks, options.group());
       ExportPlaces places = new ExportPlaces(varve, offers, served, nbd, disks);
       GuestReverts reverts = new GuestReverts(host, guests, served, resets, clients, nbd, disks);
-      HttpListener api =
-          HttpListener.start(
+      api.start(
+          new Api(
               socket,
-              new Api(
-                  socket,
-                  varve,
-                  served,
-                  new DiskOrders(served, nbd),
-                  reverts,
-                  places,
-                  commands,
-                  verbs));
+              varve,
+              served,
+              new DiskOrders(served, nbd),
+              reverts,
+              places,
+              commands,
+              verbs));
       host.announce(address(disks));
       return new DiskServer(
           host,

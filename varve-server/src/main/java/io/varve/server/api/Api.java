@@ -11,6 +11,8 @@ import io.varve.server.disk.DiskOrders;
 import io.varve.server.disk.ExportPlaces;
 import io.varve.server.disk.GuestReverts;
 import io.varve.server.disk.ServedDisks;
+import io.varve.server.http.HttpExchange;
+import io.varve.server.http.HttpHandler;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLDecoder;
@@ -19,24 +21,11 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.apache.hc.core5.http.ClassicHttpRequest;
-import org.apache.hc.core5.http.ClassicHttpResponse;
-import org.apache.hc.core5.http.ContentType;
-import org.apache.hc.core5.http.Header;
-import org.apache.hc.core5.http.HttpEntity;
-import org.apache.hc.core5.http.HttpException;
-import org.apache.hc.core5.http.io.HttpServerRequestHandler;
-import org.apache.hc.core5.http.io.entity.StringEntity;
-import org.apache.hc.core5.http.message.BasicClassicHttpResponse;
-import org.apache.hc.core5.http.protocol.HttpContext;
 import org.jspecify.annotations.Nullable;
 
 /// Finds what answers a request.
-public final class Api implements HttpServerRequestHandler {
+public final class Api implements HttpHandler {
   static final String V1 = "/api/v1";
-
-  /// No request of the API is longer.
-  private static final int MOST_BYTES = 1 << 20;
 
   private final Path socket;
   private final Contract contract;
@@ -69,22 +58,30 @@ public final class Api implements HttpServerRequestHandler {
   }
 
   @Override
-  public void handle(ClassicHttpRequest request, ResponseTrigger answer, HttpContext context)
-      throws HttpException, IOException {
+  public void handle(HttpExchange exchange) throws IOException {
     ServerCall.workFor(socket, this::answer, own);
-    Reply reply = answer(() -> read(request));
-    ClassicHttpResponse response = new BasicClassicHttpResponse(reply.status());
-    reply.headers().forEach(response::setHeader);
-    response.setEntity(
-        new StringEntity(
-            reply.body(), ContentType.parse(reply.type()).withCharset(StandardCharsets.UTF_8)));
-    answer.submitResponse(response);
+    Reply reply = answer(() -> read(exchange));
+    reply.headers().forEach(exchange::setHeader);
+    exchange.send(
+        reply.status(),
+        reply.type() + "; charset=UTF-8",
+        reply.body().getBytes(StandardCharsets.UTF_8));
   }
 
-  private static Request read(ClassicHttpRequest request) throws IOException {
-    Header prefer = request.getFirstHeader("Prefer");
-    boolean async = prefer != null && prefer.getValue().contains("respond-async");
-    return request(request.getMethod(), request.getPath(), body(request.getEntity()), async);
+  @Override
+  public byte[] problem(int status, String detail) {
+    return Reply.problem(status, "usage", detail, "").body().getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static Request read(HttpExchange exchange) throws IOException {
+    Map<String, String> query = new HashMap<>();
+    exchange.query().forEach((name, values) -> query.put(name, values.getFirst()));
+    return new Request(
+        exchange.method(),
+        URI.create(exchange.path()).getPath(),
+        query,
+        new String(exchange.body(), StandardCharsets.UTF_8),
+        exchange.hasHeaderValue("Prefer", "respond-async"));
   }
 
   private static Request request(String method, String path, String body, boolean async) {
@@ -99,17 +96,6 @@ public final class Api implements HttpServerRequestHandler {
       }
     }
     return new Request(method, uri.getPath(), query, body, async);
-  }
-
-  private static String body(@Nullable HttpEntity entity) throws IOException {
-    if (entity == null) {
-      return "";
-    }
-    byte[] bytes = entity.getContent().readNBytes(MOST_BYTES + 1);
-    if (bytes.length > MOST_BYTES) {
-      throw new IllegalArgumentException("a request has at most " + MOST_BYTES + " bytes");
-    }
-    return new String(bytes, StandardCharsets.UTF_8);
   }
 
   private static String decode(String text) {

@@ -3,165 +3,167 @@ package io.varve.server.http;
 
 import java.io.Closeable;
 import java.io.IOException;
-import java.net.StandardProtocolFamily;
-import java.net.UnixDomainSocketAddress;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.attribute.UserPrincipal;
-import java.time.Duration;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Semaphore;
-import jdk.net.ExtendedSocketOptions;
-import jdk.net.UnixDomainPrincipal;
-import org.apache.hc.core5.http.HttpException;
-import org.apache.hc.core5.http.config.Http1Config;
-import org.apache.hc.core5.http.impl.HttpProcessors;
-import org.apache.hc.core5.http.impl.io.DefaultBHttpServerConnection;
-import org.apache.hc.core5.http.impl.io.DefaultHttpRequestParserFactory;
-import org.apache.hc.core5.http.impl.io.HttpService;
-import org.apache.hc.core5.http.io.HttpServerRequestHandler;
-import org.apache.hc.core5.http.protocol.HttpCoreContext;
+import java.nio.ByteBuffer;
+import javax.net.ssl.SSLContext;
+import org.eclipse.jetty.http.HttpHeader;
+import org.eclipse.jetty.http.HttpStatus;
+import org.eclipse.jetty.http.UriCompliance;
+import org.eclipse.jetty.http.UriCompliance.Violation;
+import org.eclipse.jetty.io.EofException;
+import org.eclipse.jetty.server.ConnectionFactory;
+import org.eclipse.jetty.server.Handler;
+import org.eclipse.jetty.server.HttpConfiguration;
+import org.eclipse.jetty.server.HttpConnectionFactory;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.server.SecureRequestCustomizer;
+import org.eclipse.jetty.server.Server;
+import org.eclipse.jetty.server.SslConnectionFactory;
+import org.eclipse.jetty.server.handler.ErrorHandler;
+import org.eclipse.jetty.util.Callback;
+import org.eclipse.jetty.util.ssl.SslContextFactory;
+import org.eclipse.jetty.util.thread.QueuedThreadPool;
+import org.eclipse.jetty.util.thread.ScheduledExecutorScheduler;
+import org.jspecify.annotations.Nullable;
 
-/// Serves HTTP on a unix socket to programs of the same user and of root: the kernel tells whose
-/// program is at the other end. A thread for each connection.
+/// Serves HTTP/1.1 on one socket. Each listener has its own threads and limits, so network clients
+/// cannot starve the Unix socket.
 public final class HttpListener implements Closeable {
-  /// Programs that ask at the same time; further ones wait in the socket's queue.
-  private static final int MOST_CONNECTIONS = 200;
+  /// For the acceptor, the selector and TLS handshakes, on top of one for each connection.
+  private static final int SPARE_THREADS = 16;
 
-  private static final int PAUSE_MILLIS = 100;
-  private static final int SWEEP_MILLIS = 1000;
+  /// Routes match the encoded path, and no path names a file, so these are not ambiguous. A
+  /// snapshot that QEMU made may have any name.
+  private static final UriCompliance ENCODED_SEGMENTS =
+      UriCompliance.DEFAULT.with(
+          "varve",
+          Violation.AMBIGUOUS_PATH_SEGMENT,
+          Violation.AMBIGUOUS_PATH_SEPARATOR,
+          Violation.AMBIGUOUS_PATH_ENCODING,
+          Violation.SUSPICIOUS_PATH_CHARACTERS);
 
-  /// How long a client may take to send a request and read its reply.
-  private static final Duration IDLE = Duration.ofSeconds(30);
+  private final ListeningSocket socket;
+  private final HttpHandler handler;
+  private final HttpLimits limits;
+  private final OpenConnections connections;
+  private final Server server;
 
-  /// The same while all connections are in use.
-  private static final Duration IDLE_WHEN_FULL = Duration.ofSeconds(2);
-
-  private static final Http1Config LIMITS =
-      Http1Config.custom().setMaxHeaderCount(100).setMaxLineLength(16 << 10).build();
-
-  private final Path socket;
-  private final ServerSocketChannel listening;
-  private final HttpService service;
-  private final Set<ChannelSocket> open = ConcurrentHashMap.newKeySet();
-  private final Semaphore room = new Semaphore(MOST_CONNECTIONS);
-  private final UserPrincipal owner;
-  private final ExecutorService threads =
-      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("api-client").factory());
-
-  private HttpListener(Path socket, ServerSocketChannel listening, HttpServerRequestHandler to)
-      throws IOException {
+  private HttpListener(ListeningSocket socket, HttpHandler handler, HttpLimits limits) {
     this.socket = socket;
-    this.owner = Files.getOwner(socket);
-    this.listening = listening;
-    this.service = new HttpService(HttpProcessors.server("varve"), to, LIMITS, null, null);
+    this.handler = handler;
+    this.limits = limits;
+    this.connections = new OpenConnections(limits);
+    QueuedThreadPool threads = new QueuedThreadPool(limits.connections() + SPARE_THREADS, 4);
+    threads.setName("http");
+    threads.setDaemon(true);
+    // Do not interrupt operations on close: an interrupt closes the channels that they use.
+    threads.setStopTimeout(0);
+    this.server = new Server(threads, new ScheduledExecutorScheduler("http-timer", true), null);
   }
 
-  /// @param socket that is not there, in a folder that is
-  public static HttpListener start(Path socket, HttpServerRequestHandler to) throws IOException {
-    ServerSocketChannel listening = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+  /// Starts to serve the socket. Closing the listener closes the socket.
+  ///
+  /// @param tls null for plain HTTP
+  public static HttpListener start(
+      ListeningSocket socket, @Nullable SSLContext tls, HttpLimits limits, HttpHandler handler)
+      throws IOException {
+    HttpListener listener = new HttpListener(socket, handler, limits);
     try {
-      listening.bind(UnixDomainSocketAddress.of(socket));
-      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
-      HttpListener listener = new HttpListener(socket, listening, to);
-      listener.threads.execute(listener::accept);
-      listener.threads.execute(listener::closeIdle);
+      listener.start(tls);
       return listener;
-    } catch (IOException | RuntimeException e) {
-      listening.close();
-      throw e;
+    } catch (Exception e) {
+      listener.close();
+      throw new IOException("cannot start the HTTP server: " + e.getMessage(), e);
     }
   }
 
-  /// Serves the next client, which so waits for no thread to wake. Another thread accepts
-  /// meanwhile.
-  private void accept() {
-    while (listening.isOpen()) {
-      room.acquireUninterruptibly();
-      try {
-        SocketChannel client = listening.accept();
-        ChannelSocket link = new ChannelSocket(client);
-        open.add(link);
-        threads.execute(this::accept);
-        serve(client, link);
-        return;
-      } catch (IOException _) {
-        // Closed, or out of file descriptors for a moment.
-        room.release();
-        pause(PAUSE_MILLIS);
-      }
-    }
-    threads.shutdown();
-  }
-
-  private void closeIdle() {
-    while (listening.isOpen()) {
-      pause(SWEEP_MILLIS);
-      Duration limit = open.size() < MOST_CONNECTIONS ? IDLE : IDLE_WHEN_FULL;
-      for (ChannelSocket each : open) {
-        try {
-          if (each.hasWaited(limit)) {
-            each.close();
+  private void start(@Nullable SSLContext tls) throws Exception {
+    SocketConnector connector = new SocketConnector(server, socket, connections, protocols(tls));
+    connector.setIdleTimeout(limits.idle().toMillis());
+    server.addConnector(connector);
+    server.setErrorHandler(this::refuse);
+    server.setHandler(
+        new Handler.Abstract() {
+          @Override
+          public boolean handle(Request request, Response response, Callback done) {
+            serve(request, response, done);
+            return true;
           }
-        } catch (IOException _) {
-          // The descriptor is released even if closing it fails.
-        }
-      }
+        });
+    server.start();
+    sweep();
+  }
+
+  private static ConnectionFactory[] protocols(@Nullable SSLContext tls) {
+    HttpConfiguration config = new HttpConfiguration();
+    config.setSendServerVersion(false);
+    config.setRequestHeaderSize(HttpLimits.HEADER_BYTES);
+    config.setUriCompliance(ENCODED_SEGMENTS);
+    // The per-connection cache costs more to build than short connections regain.
+    config.setHeaderCacheSize(0);
+    HttpConnectionFactory http = new HttpConnectionFactory(config);
+    if (tls == null) {
+      return new ConnectionFactory[] {http};
+    }
+    // A client that pins the fingerprint may use any host name.
+    config.addCustomizer(new SecureRequestCustomizer(false));
+    SslContextFactory.Server context = new SslContextFactory.Server();
+    context.setSslContext(tls);
+    context.setIncludeProtocols("TLSv1.3", "TLSv1.2");
+    context.setRenegotiationAllowed(false);
+    return new ConnectionFactory[] {new SslConnectionFactory(context, http.getProtocol()), http};
+  }
+
+  private void sweep() {
+    connections.closeExpired();
+    if (socket.isOpen()) {
+      server.getScheduler().schedule(this::sweep, limits.idleWhenCrowded().dividedBy(2));
     }
   }
 
-  private static void pause(int millis) {
+  private void serve(Request request, Response response, Callback done) {
+    if (request.getHeaders().size() > HttpLimits.HEADERS) {
+      String detail = "a request has at most " + HttpLimits.HEADERS + " headers";
+      Response.writeError(
+          request, response, done, HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431, detail);
+      return;
+    }
+    // An operation may be silent for longer than the idle timeout.
+    request.addIdleTimeoutListener(_ -> false);
+    HttpExchange exchange = new HttpExchange(request, response, connections);
     try {
-      Thread.sleep(millis);
-    } catch (InterruptedException _) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  private void serve(SocketChannel client, ChannelSocket link) {
-    try (client;
-        DefaultBHttpServerConnection connection =
-            new DefaultBHttpServerConnection(
-                "http",
-                LIMITS,
-                null,
-                null,
-                null,
-                null,
-                new DefaultHttpRequestParserFactory(LIMITS),
-                null)) {
-      if (isOwner(client)) {
-        connection.bind(link);
-        while (connection.isOpen()) {
-          link.nextRequest();
-          service.handleRequest(connection, HttpCoreContext.create());
-        }
+      try {
+        connections.working(exchange.connection());
+        handler.handle(exchange);
+      } finally {
+        connections.waiting(exchange.connection());
       }
-    } catch (IOException | HttpException _) {
-      // The client has gone, or does not speak HTTP.
-    } finally {
-      open.remove(link);
-      room.release();
+      done.succeeded();
+    } catch (IOException e) {
+      // Usually the client has disconnected, which is not worth a log line.
+      done.failed(new EofException(e));
     }
   }
 
-  private boolean isOwner(SocketChannel client) throws IOException {
-    UnixDomainPrincipal peer = client.getOption(ExtendedSocketOptions.SO_PEERCRED);
-    return peer.user().equals(owner) || peer.user().getName().equals("root");
+  /// Answers what Jetty itself rejects, in the error format of the API.
+  private boolean refuse(Request request, Response response, Callback done) {
+    int status = response.getStatus();
+    String detail =
+        request.getAttribute(ErrorHandler.ERROR_MESSAGE) instanceof String message
+            ? message
+            : HttpStatus.getMessage(status);
+    response.getHeaders().put(HttpHeader.CONTENT_TYPE, "application/problem+json; charset=UTF-8");
+    response.write(true, ByteBuffer.wrap(handler.problem(status, detail)), done);
+    return true;
   }
 
   @Override
   public void close() throws IOException {
-    listening.close();
-    Files.deleteIfExists(socket);
-    for (ChannelSocket each : open) {
-      each.close();
+    socket.close();
+    try {
+      server.stop();
+    } catch (Exception e) {
+      throw new IOException("cannot stop the HTTP server: " + e.getMessage(), e);
     }
   }
 }

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// HTTP/1.1 on a unix socket. HttpCore speaks the protocol; what is here gives it connections.
+/// The HTTP transport on Jetty: listening sockets, TLS, limits and routing. It knows no operation.
 package io.varve.server.http;

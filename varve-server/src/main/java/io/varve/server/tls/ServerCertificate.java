@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.tls;
+
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.Signature;
+import java.security.SignatureException;
+import java.security.cert.Certificate;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.List;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
+import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
+import org.bouncycastle.openssl.PEMKeyPair;
+import org.bouncycastle.openssl.PEMParser;
+import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
+
+/// The server's certificate chain and private key.
+///
+/// @param file of the certificate, which clients can use as their CA if it is self-signed
+public record ServerCertificate(
+    Path file, Fingerprint fingerprint, Instant expires, SSLContext context) {
+
+  /// Reads PEM files. The key is unencrypted, in PKCS #8, PKCS #1 or SEC 1 format.
+  ///
+  /// @param certificateFile the server's certificate, followed by any intermediate ones
+  /// @throws InvalidRequestException if a file is unusable, or the two do not belong together
+  public static ServerCertificate read(Path certificateFile, Path keyFile) throws IOException {
+    List<X509Certificate> chain = PemFiles.certificates(certificateFile);
+    X509Certificate leaf = chain.getFirst();
+    PrivateKey key = readKey(keyFile);
+    try {
+      if (!matches(key, leaf)) {
+        throw invalid(
+            keyFile + " is not the key of the first certificate in " + certificateFile,
+            "Give the matching key, and put the server's certificate before its issuers.");
+      }
+      // JKS, because PKCS #12 runs a slow key derivation. The store never leaves memory.
+      char[] password = {};
+      KeyStore store = KeyStore.getInstance("JKS");
+      store.load(null, null);
+      store.setKeyEntry("server", key, password, chain.toArray(Certificate[]::new));
+      KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+      keys.init(store, password);
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(keys.getKeyManagers(), new TrustManager[0], null);
+      return new ServerCertificate(
+          certificateFile, Fingerprint.of(leaf), leaf.getNotAfter().toInstant(), context);
+    } catch (GeneralSecurityException e) {
+      throw invalid(keyFile + ": " + e.getMessage(), "Use an RSA, ECDSA or Ed25519 key.");
+    }
+  }
+
+  private static PrivateKey readKey(Path file) throws IOException {
+    String cure = "Use an unencrypted PEM key. To decrypt one: openssl pkey -in OLD -out NEW";
+    JcaPEMKeyConverter converter =
+        new JcaPEMKeyConverter().setAlgorithmMapping(X9ObjectIdentifiers.id_ecPublicKey, "EC");
+    String text = Files.readString(file, StandardCharsets.ISO_8859_1);
+    try (PEMParser parser = new PEMParser(new StringReader(text))) {
+      for (Object block = parser.readObject(); block != null; block = parser.readObject()) {
+        if (block instanceof PrivateKeyInfo key) {
+          return converter.getPrivateKey(key);
+        }
+        if (block instanceof PEMKeyPair pair) {
+          return converter.getPrivateKey(pair.getPrivateKeyInfo());
+        }
+      }
+    } catch (IOException | IllegalStateException e) {
+      throw invalid(file + ": malformed key: " + e.getMessage(), cure);
+    }
+    throw invalid(file + ": no unencrypted private key found", cure);
+  }
+
+  private static boolean matches(PrivateKey key, X509Certificate certificate)
+      throws GeneralSecurityException {
+    if (!key.getAlgorithm().equals(certificate.getPublicKey().getAlgorithm())) {
+      return false;
+    }
+    Signature signature =
+        Signature.getInstance(
+            switch (key.getAlgorithm()) {
+              case "RSA" -> "SHA256withRSA";
+              case "EC" -> "SHA256withECDSA";
+              default -> key.getAlgorithm();
+            });
+    signature.initSign(key);
+    signature.update(certificate.getEncoded());
+    byte[] signed = signature.sign();
+    signature.initVerify(certificate.getPublicKey());
+    signature.update(certificate.getEncoded());
+    try {
+      return signature.verify(signed);
+    } catch (SignatureException _) {
+      // The keys differ in length.
+      return false;
+    }
+  }
+
+  private static InvalidRequestException invalid(String reason, String cure) {
+    return new InvalidRequestException(ProblemCode.INVALID_REQUEST, reason, cure);
+  }
+}
