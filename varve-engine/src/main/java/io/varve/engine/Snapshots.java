@@ -39,8 +39,8 @@ public interface Snapshots {
   /// [DeleteOutcome#jobs()] and [Jobs]; what several read is kept until they do not.
   DeleteOutcome delete(DiskAddress snapshot);
 
-  /// Deletes snapshots of one disk as one: all storage snapshots among them lose their names in one
-  /// step, and what of them is merged is moved once.
+  /// Deletes snapshots of one disk, or of disks that share layers (see [#related]). The storage
+  /// snapshots among them lose their names atomically, and data that is merged is moved once.
   DeleteOutcome delete(List<DiskAddress> snapshots);
 
   /// The same, so that storage snapshots can come back for a time; see [#undelete]. Meanwhile their
@@ -60,6 +60,13 @@ public interface Snapshots {
 
   /// What [#delete(List)] would do, without doing anything. May be asked while VMs run.
   DeletePreview preview(List<DiskAddress> snapshots);
+
+  /// Divides snapshots into the groups whose disks share layers. [#delete(List)] and [#preview]
+  /// take one group, and the figures of different groups add up. The addresses that are returned
+  /// name their pools and have no duplicates.
+  default List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
+    throw new UnsupportedOperationException();
+  }
 
   /// Keeps a storage snapshot from being deleted, by itself or with its disk, until it is released.
   /// The hold stands in the file too, and a rescan brings it back. The holder and the reason stand

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
+import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.SpaceAccount;
 import java.util.List;
@@ -34,5 +35,17 @@ public interface Space {
   /// layers.
   default long ofVmStates(String pool) {
     return 0;
+  }
+
+  /// Maps a range of a disk or snapshot, layer by layer. The size of the result depends only on
+  /// `buckets` and `limit`.
+  ///
+  /// @param length cut at the end of the disk
+  /// @param buckets the most buckets to divide the range into
+  /// @param skip number of newer layers to omit
+  /// @param limit the most layers to return
+  default AddressMap map(
+      DiskAddress source, long offset, long length, int buckets, int skip, int limit) {
+    throw new UnsupportedOperationException();
   }
 }

@@ -43,14 +43,16 @@ public record DeletePreview(
   public DeletePreview withInside(List<String> names, long bytes, boolean punched) {
     List<String> all = new ArrayList<>(snapshots);
     all.addAll(names);
-    List<String> more = new ArrayList<>(notes);
-    if (names.size() > 1) {
-      more.add(
-          "data that several of the compute snapshots share is also freed, but not counted here");
-    }
     long back = punched ? bytes : 0;
     return new DeletePreview(
-        all, freedBytes + back, movedBytes, bytes, back, steps, dependents, more);
+        all,
+        freedBytes + back,
+        movedBytes,
+        freedInFileBytes + bytes,
+        punchedBytes + back,
+        steps,
+        dependents,
+        notes);
   }
 
   /// What becomes of layers that lie one on the other.

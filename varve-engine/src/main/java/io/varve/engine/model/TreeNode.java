@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 ///   read
 /// @param written for a frozen layer that another program has opened for writing since: when its
 ///   file changed last. Null for one that is as it was, or was not looked at
+/// @param snapshotId [SnapshotView#id()] of a snapshot, also of one that is recoverable; else null
+/// @param recoverable for a deleted snapshot that can be recovered; else null
 public record TreeNode(
     UUID id,
     @Nullable UUID parent,
@@ -39,7 +41,49 @@ public record TreeNode(
     Instant created,
     Path file,
     SpaceView space,
-    @Nullable Instant written) {
+    @Nullable Instant written,
+    @Nullable UUID snapshotId,
+    @Nullable Recoverable recoverable) {
+
+  /// @param name that the snapshot had
+  /// @param until when its grace period ends
+  public record Recoverable(String name, Instant until) {}
+
+  /// A node without a snapshot id.
+  public TreeNode(
+      UUID id,
+      @Nullable UUID parent,
+      boolean parentKnown,
+      NodeRole role,
+      @Nullable SnapshotKind kind,
+      String name,
+      String disk,
+      boolean youAreHere,
+      boolean automatic,
+      int children,
+      Instant created,
+      Path file,
+      SpaceView space,
+      @Nullable Instant written) {
+    this(
+        id,
+        parent,
+        parentKnown,
+        role,
+        kind,
+        name,
+        disk,
+        youAreHere,
+        automatic,
+        children,
+        created,
+        file,
+        space,
+        written,
+        null,
+        null);
+  }
+
   /// Of a layer that nobody has written to since it was frozen.
   public TreeNode(
       UUID id,

@@ -17,6 +17,7 @@ import io.varve.image.qcow2.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.NoSuchElementException;
 
@@ -238,6 +239,22 @@ public final class InternalSnapshots {
   /// As [#usage(String)], for exactly this one of [#list()].
   public SnapshotUsage usage(InternalSnapshot wanted) throws IOException {
     return usage(all -> same(all, wanted));
+  }
+
+  /// The bytes that deleting all of these snapshots would free inside the file, including the data
+  /// that they share only with each other. A writable layer is flushed first.
+  public long freedByDeleting(List<InternalSnapshot> snapshots) throws IOException {
+    layer.flushIfWritable();
+    return layer
+        .lock()
+        .shared(() -> {
+          List<SnapshotEntry> all = entries();
+          List<SnapshotEntry> deleted = new ArrayList<>();
+          for (InternalSnapshot each : snapshots) {
+            deleted.add(same(all, each));
+          }
+          return SnapshotDeleteCounter.of(layer, all, deleted.stream().distinct().toList());
+        });
   }
 
   private SnapshotUsage usage(Choice which) throws IOException {

@@ -35,9 +35,7 @@ final class SnapshotUsageCounter {
 
   static SnapshotUsage of(Qcow2Layer layer, SnapshotEntry entry) throws IOException {
     Header header = HeaderFile.read(layer.storage()).header();
-    // A writable layer's newest counts are in memory.
-    Refcounts refcounts =
-        layer.writable() ? layer.parts().refcounts() : onDisk(layer.storage(), header);
+    Refcounts refcounts = refcounts(layer, header);
     SnapshotUsageCounter counter =
         new SnapshotUsageCounter(layer.storage(), header.geometry(), refcounts);
     EntryTable l1 = SnapshotL1.load(layer.storage(), header.geometry(), entry);
@@ -46,6 +44,11 @@ final class SnapshotUsageCounter {
       counter.countTable(L1Entry.offset(l1.get(i)));
     }
     return new SnapshotUsage(counter.data, counter.index, counter.exclusive);
+  }
+
+  /// A writable layer's newest counts are in memory.
+  static Refcounts refcounts(Qcow2Layer layer, Header header) throws IOException {
+    return layer.writable() ? layer.parts().refcounts() : onDisk(layer.storage(), header);
   }
 
   private static Refcounts onDisk(Storage storage, Header header) throws IOException {

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -15,7 +14,6 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.copies.ReplicaHolds;
 import io.varve.engine.internal.doctor.Holds;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
@@ -24,7 +22,6 @@ import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.verb.ComputeVerb;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletedView;
@@ -37,22 +34,10 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.policy.Verb;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.InternalSnapshot;
-import io.varve.image.qcow2.Qcow2Info;
-import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.storage.FileAccess;
-import io.varve.image.storage.FileStorage;
-import io.varve.image.storage.LockMode;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.UUID;
-import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The verbs on snapshots.
@@ -63,6 +48,7 @@ final class SnapshotsImpl implements Snapshots {
   private final FreeNames names;
   private final ComputeService compute;
   private final DiskSnapshots taking;
+  private final SnapshotDeletes deletes;
 
   SnapshotsImpl(Parts parts) {
     this.parts = parts;
@@ -71,6 +57,7 @@ final class SnapshotsImpl implements Snapshots {
     this.names = new FreeNames(parts.context());
     this.compute = new ComputeService(parts);
     this.taking = new DiskSnapshots(parts);
+    this.deletes = new SnapshotDeletes(parts);
   }
 
   @Override
@@ -170,18 +157,8 @@ final class SnapshotsImpl implements Snapshots {
         .filter(row -> row.kind() == SnapshotKind.STORAGE);
   }
 
-  /// The storage snapshots of a disk by name.
-  private Map<String, SnapshotRow> storageRows(Resolver.Found found) {
-    return parts.context().read(tx -> tx.snapshots(found.disk().id())).stream()
-        .filter(row -> row.kind() == SnapshotKind.STORAGE)
-        .collect(Collectors.toMap(SnapshotRow::name, Function.identity()));
-  }
-
   InternalSnapshot internal(Resolver.Found found, DiskAddress snapshot) throws IOException {
-    LayerRow active = Layers.active(parts.context(), found.disk());
-    try (Qcow2Layer layer = LayerFiles.openToLook(found.site().file(active))) {
-      return ComputeVerb.named(layer, snapshot);
-    }
+    return deletes.internal(found, snapshot);
   }
 
   @Override
@@ -196,67 +173,7 @@ final class SnapshotsImpl implements Snapshots {
 
   @Override
   public DeleteOutcome delete(List<DiskAddress> snapshots, @Nullable Duration grace) {
-    DiskAddress disk = oneDisk(snapshots);
-    if (grace != null) {
-      Graces.requirePossible(grace);
-    }
-    return parts
-        .verbs()
-        .onDisk(
-            disk,
-            found -> {
-              requireDeletable(found, snapshots, grace);
-              return delete(found, snapshots, grace);
-            });
-  }
-
-  /// Refuses, before anything is deleted, if one of them is not there or held, or cannot come back
-  /// as asked.
-  void requireDeletable(Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
-      throws IOException {
-    requireFree(found, snapshots);
-    Map<String, SnapshotRow> rows = storageRows(found);
-    for (DiskAddress snapshot : snapshots) {
-      if (!rows.containsKey(Resolver.snapshotName(snapshot))) {
-        internal(found, snapshot);
-        if (grace != null && !grace.isZero()) {
-          throw Graces.notInside("'" + snapshot + "' cannot be recovered");
-        }
-      }
-    }
-  }
-
-  /// Under the lock of the disk's family, after [#requireDeletable].
-  DeleteOutcome delete(Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
-      throws IOException {
-    DeleteOutcome all = null;
-    List<SnapshotRow> storage = new ArrayList<>();
-    Map<String, SnapshotRow> rows = storageRows(found);
-    for (DiskAddress snapshot : snapshots) {
-      SnapshotRow row = rows.get(Resolver.snapshotName(snapshot));
-      if (row != null) {
-        storage.add(row);
-      } else {
-        DeleteOutcome one = compute.delete(found, internal(found, snapshot));
-        all = all == null ? one : all.plus(one);
-      }
-    }
-    if (!storage.isEmpty()) {
-      long millis = grace == null ? found.site().row().undeleteMillis() : grace.toMillis();
-      DeleteOutcome rest = deleteStorage(found, storage, millis);
-      all = all == null ? rest : rest.plus(all);
-    }
-    return Objects.requireNonNull(all);
-  }
-
-  private DeleteOutcome deleteStorage(Resolver.Found found, List<SnapshotRow> rows, long grace)
-      throws IOException {
-    PoolSite site = found.site();
-    UUID family = found.disk().family();
-    List<String> shown = rows.stream().map(row -> found.disk().name() + "@" + row.name()).toList();
-    return grace == 0
-        ? parts.reaper().delete(site, family, rows, shown)
-        : parts.reaper().deleteUntil(site, family, rows, shown, parts.context().now() + grace);
+    return deletes.delete(snapshots, grace);
   }
 
   @Override
@@ -286,75 +203,14 @@ final class SnapshotsImpl implements Snapshots {
     return parts.context().read(tx -> Family.read(tx, disk.family()));
   }
 
-  private static DiskAddress oneDisk(List<DiskAddress> snapshots) {
-    snapshots.forEach(Resolver::snapshotName);
-    List<DiskAddress> disks = snapshots.stream().map(DiskAddress::diskOnly).distinct().toList();
-    if (disks.size() != 1 || snapshots.stream().distinct().count() < snapshots.size()) {
-      throw new InvalidRequestException(
-          ProblemCode.INVALID_REQUEST,
-          disks.size() == 1
-              ? "a snapshot is named twice"
-              : "the snapshots are of " + disks.size() + " disks, expected one",
-          "Name each snapshot of one disk once.");
-    }
-    return disks.getFirst();
+  @Override
+  public DeletePreview preview(List<DiskAddress> snapshots) {
+    return deletes.preview(snapshots);
   }
 
   @Override
-  public DeletePreview preview(List<DiskAddress> snapshots) {
-    DiskAddress disk = oneDisk(snapshots);
-    // No job takes a layer away while it is looked at.
-    return parts
-        .verbs()
-        .previewing(
-            disk,
-            found -> {
-              requireFree(found, snapshots);
-              List<SnapshotRow> storage = new ArrayList<>();
-              List<String> inside = new ArrayList<>();
-              long inFile = 0;
-              Map<String, SnapshotRow> rows = storageRows(found);
-              for (DiskAddress snapshot : snapshots) {
-                SnapshotRow row = rows.get(Resolver.snapshotName(snapshot));
-                if (row != null) {
-                  storage.add(row);
-                } else {
-                  SnapshotView view = parts.snapshotViews().show(found, snapshot);
-                  inside.add(found.disk().name() + "@" + view.name());
-                  // What it shares with the disk or with others stays.
-                  inFile += view.space().allocatedBytes() + view.space().indexBytes();
-                }
-              }
-              DeletePreview preview =
-                  new DeletePreviews(found.site(), family(found.disk())).ofSnapshots(storage);
-              if (!storage.isEmpty()) {
-                preview = Graces.noted(preview, found.site(), "snapshots");
-              }
-              if (inside.isEmpty()) {
-                return preview;
-              }
-              Path image = found.site().file(Layers.active(parts.context(), found.disk()));
-              long bytes = inFile + tableOfLast(image, inside.size());
-              return preview.withInside(inside, bytes, punches(image));
-            });
-  }
-
-  /// True if the store gets back what is freed inside the image.
-  private static boolean punches(Path image) {
-    // A user who may not write to it cannot punch; nothing is written here.
-    try (FileStorage file = FileStorage.open(image, FileAccess.READ_WRITE, LockMode.NONE)) {
-      return file.capabilities().punch();
-    } catch (IOException _) {
-      return false;
-    }
-  }
-
-  /// With the last snapshot the table that lists them goes too.
-  private static long tableOfLast(Path image, int deleted) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(image)) {
-      Qcow2Info info = layer.info();
-      return info.snapshots() == deleted ? info.clusterSize() : 0;
-    }
+  public List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
+    return Problems.guard(() -> deletes.related(snapshots));
   }
 
   @Override
@@ -363,17 +219,6 @@ final class SnapshotsImpl implements Snapshots {
       DiskRow disk = parts.resolver().disk(address).disk();
       return new SnapshotRange(family(disk), disk, address).select();
     });
-  }
-
-  /// Refuses, before anything is deleted, if a user holds one of them.
-  private void requireFree(Resolver.Found found, List<DiskAddress> snapshots) {
-    Map<String, SnapshotRow> known = storageRows(found);
-    List<SnapshotRow> rows =
-        snapshots.stream()
-            .map(each -> known.get(Resolver.snapshotName(each)))
-            .filter(Objects::nonNull)
-            .toList();
-    Holds.requireFree(parts.context(), found, rows);
   }
 
   @Override

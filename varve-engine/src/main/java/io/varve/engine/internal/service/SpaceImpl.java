@@ -9,14 +9,17 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.space.AddressMaps;
 import io.varve.engine.internal.space.FreedByDelete;
 import io.varve.engine.internal.space.SpaceSweep;
 import io.varve.engine.internal.space.SpaceTree;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolSpace;
+import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.SpaceAccount;
 import io.varve.engine.model.SpaceView;
 import java.util.ArrayList;
@@ -111,6 +114,23 @@ final class SpaceImpl implements Space {
       PoolSite site = parts.resolver().pool(pool);
       return site.virtual() ? StateFolder.of(parts.context(), site).allocatedBytes() : 0;
     });
+  }
+
+  @Override
+  public AddressMap map(
+      DiskAddress source, long offset, long length, int buckets, int skip, int limit) {
+    // The lock keeps jobs from removing a layer while it is read.
+    return parts
+        .verbs()
+        .previewing(
+            source.diskOnly(),
+            found -> {
+              SnapshotView snapshot =
+                  source.snapshot() == null ? null : parts.snapshotViews().show(found, source);
+              Family family = parts.context().read(tx -> Family.read(tx, found.disk().family()));
+              return new AddressMaps(found, family, parts.spaces())
+                  .of(snapshot, offset, length, buckets, skip, limit);
+            });
   }
 
   private SpaceTree tree(PoolSite site, UUID id) {

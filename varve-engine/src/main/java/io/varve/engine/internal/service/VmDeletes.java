@@ -42,14 +42,14 @@ final class VmDeletes {
   private final VmDisks disks;
   private final VmSnapshots states;
   private final DisksImpl ofDisks;
-  private final SnapshotsImpl ofSnapshots;
+  private final SnapshotDeletes ofSnapshots;
 
   VmDeletes(Parts parts, VmDisks disks, VmSnapshots states) {
     this.parts = parts;
     this.disks = disks;
     this.states = states;
     this.ofDisks = new DisksImpl(parts);
-    this.ofSnapshots = new SnapshotsImpl(parts);
+    this.ofSnapshots = new SnapshotDeletes(parts);
   }
 
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.space;
 
+import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
@@ -24,8 +25,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
@@ -91,9 +94,13 @@ public final class TreeViews {
       List<TreeNode> nodes) {
     UUID disk = found.disk().id();
     List<LayerRow> work = new ArrayList<>(List.of(root));
+    Map<UUID, DeletedRow> deleted = new HashMap<>();
+    context
+        .read(tx -> tx.deletedSnapshots(found.site().row().id()))
+        .forEach(row -> deleted.put(row.layer(), row));
     while (!work.isEmpty()) {
       LayerRow layer = work.removeLast();
-      nodes.add(node(found, family, layer, withSpace));
+      nodes.add(node(found, family, layer, deleted.get(layer.id()), withSpace));
       // Of what stands on other disks' layers, only the way up to this disk is part of its tree.
       for (LayerRow child : family.children(layer.id()).reversed()) {
         if (layer.disk().equals(disk) || way.contains(child.id())) {
@@ -103,11 +110,17 @@ public final class TreeViews {
     }
   }
 
-  private TreeNode node(Resolver.Found found, Family family, LayerRow layer, boolean withSpace) {
+  private TreeNode node(
+      Resolver.Found found,
+      Family family,
+      LayerRow layer,
+      @Nullable DeletedRow deleted,
+      boolean withSpace) {
     SnapshotRow name = family.name(layer.id());
     DiskRow owner = family.disk(layer.disk());
     Path file = found.site().file(layer);
     boolean active = layer.role() == NodeRole.ACTIVE;
+    LayerSpaces.LayerSpace read = withSpace ? read(file) : null;
     return new TreeNode(
         layer.id(),
         layer.parent(),
@@ -121,21 +134,27 @@ public final class TreeViews {
         family.children(layer.id()).size(),
         Instant.ofEpochMilli(active ? layer.createdMillis() : layer.frozenMillis()),
         file,
-        withSpace ? space(file) : SpaceView.NONE,
-        withSpace && !active ? written(file) : null);
+        read == null ? SpaceView.NONE : read.space(),
+        read != null && read.written() && !active ? modified(file) : null,
+        name != null ? name.id() : deleted != null ? deleted.snapshot() : null,
+        deleted == null
+            ? null
+            : new TreeNode.Recoverable(
+                deleted.name(), Instant.ofEpochMilli(deleted.untilMillis())));
   }
 
-  private SpaceView space(Path file) {
+  private LayerSpaces.@Nullable LayerSpace read(Path file) {
     try {
-      return spaces.of(file).space();
+      return spaces.of(file);
     } catch (IOException _) {
-      return SpaceView.NONE;
+      // The view of the disk reports what is wrong with the file.
+      return null;
     }
   }
 
-  private @Nullable Instant written(Path file) {
+  private static @Nullable Instant modified(Path file) {
     try {
-      return spaces.of(file).written() ? Files.getLastModifiedTime(file).toInstant() : null;
+      return Files.getLastModifiedTime(file).toInstant();
     } catch (IOException _) {
       // The view of the disk tells what is wrong with the file.
       return null;
@@ -199,7 +218,10 @@ public final class TreeViews {
         (int) children + (current ? 1 : 0),
         Instant.ofEpochMilli(row.createdMillis()),
         file,
-        space);
+        space,
+        null,
+        row.id(),
+        null);
   }
 
   private static @Nullable UUID idOf(List<SnapshotRow> rows, @Nullable String internalId) {
@@ -242,6 +264,8 @@ public final class TreeViews {
         node.created(),
         node.file(),
         node.space(),
-        node.written());
+        node.written(),
+        node.snapshotId(),
+        node.recoverable());
   }
 }
