@@ -18,7 +18,7 @@
     </license>
   </licenses>
 
-  <!-- ffi <- image <- nbd; image <- engine <- catalog, vm; img -> image, nbd; cli -> engine, catalog, img, image; testkit -> image.
+  <!-- ARCHITECTURE.md shows the dependencies.
        dist and tests come last: the end-to-end tests run what dist has put together. -->
   <modules>
     <module>dev/format-check</module>
@@ -30,6 +30,8 @@
     <module>varve-engine</module>
     <module>varve-catalog</module>
     <module>varve-vm</module>
+    <module>varve-api</module>
+    <module>varve-ops</module>
     <module>varve-server</module>
     <module>varve-cli</module>
     <module>varve-dist</module>
@@ -47,6 +49,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <googlejavaformat.version>2.0.0</googlejavaformat.version>
     <httpcore.version>5.3.6</httpcore.version>
+    <jackson.annotations.version>2.22</jackson.annotations.version>
     <jackson.version>3.2.4</jackson.version>
     <jetty.version>12.1.15</jetty.version>
     <jsonschema.version>3.0.9</jsonschema.version>
@@ -119,6 +122,16 @@
       </dependency>
       <dependency>
         <groupId>io.varve</groupId>
+        <artifactId>varve-api</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.varve</groupId>
+        <artifactId>varve-ops</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.varve</groupId>
         <artifactId>varve-server</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -177,6 +190,11 @@
         <groupId>org.apache.httpcomponents.core5</groupId>
         <artifactId>httpcore5</artifactId>
         <version>${httpcore.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.fasterxml.jackson.core</groupId>
+        <artifactId>jackson-annotations</artifactId>
+        <version>${jackson.annotations.version}</version>
       </dependency>
       <dependency>
         <groupId>tools.jackson.core</groupId>

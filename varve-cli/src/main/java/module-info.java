@@ -8,6 +8,7 @@ module io.varve.cli {
   requires io.varve.engine;
   requires io.varve.image;
   requires io.varve.img;
+  requires io.varve.ops;
   requires io.varve.server;
   requires info.picocli;
   requires tools.jackson.core;

@@ -12,12 +12,16 @@ module io.varve.engine {
   exports io.varve.engine.catalog;
   exports io.varve.engine.file to
       io.varve.cli,
+      io.varve.ops,
       io.varve.server,
       io.varve.vm;
   exports io.varve.engine.model;
   exports io.varve.engine.policy;
   exports io.varve.engine.serve to
       io.varve.cli,
+      io.varve.server;
+  exports io.varve.engine.view to
+      io.varve.ops,
       io.varve.server;
   exports io.varve.engine.vm to
       io.varve.server,

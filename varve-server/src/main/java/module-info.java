@@ -8,6 +8,7 @@ module io.varve.server {
   requires static transitive org.jspecify;
   requires transitive io.varve.engine;
   requires io.varve.nbd;
+  requires transitive io.varve.ops;
   requires jdk.net;
   requires org.apache.httpcomponents.core5.httpcore5;
   requires org.bouncycastle.pkix;

@@ -7,6 +7,7 @@ import io.varve.engine.serve.GuestHost;
 import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
+import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.api.Api;
 import io.varve.server.client.ServeLink;
 import io.varve.server.disk.ClientNotes;
@@ -24,6 +25,7 @@ import java.nio.file.attribute.GroupPrincipal;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -138,7 +140,10 @@ public final class DiskServer implements Closeable {
               reverts,
               places,
               commands,
-              verbs));
+              verbs,
+              new Dispatcher(
+                  new Dispatcher.Environment(
+                      () -> varve, options.home(), InstantSource.system(), System.getenv()))));
       host.announce(address(disks));
       return new DiskServer(
           host,

@@ -44,17 +44,19 @@ class LayeringTest {
   /// Each module and those it may know: `ffi <- image <- engine <- catalog`, `nbd` and `img` beside
   /// the engine, `cli` on top.
   private static final Map<String, Set<String>> MAY_KNOW =
-      Map.of(
-          "ffi", Set.of(),
-          "image", Set.of("ffi"),
-          "testkit", Set.of("ffi", "image"),
-          "nbd", Set.of("ffi", "image"),
-          "img", Set.of("ffi", "image", "nbd"),
-          "engine", Set.of("ffi", "image"),
-          "catalog", Set.of("image", "engine"),
-          "vm", Set.of("ffi", "image", "engine"),
-          "server", Set.of("ffi", "image", "nbd", "engine"),
-          "cli", Set.of("image", "img", "engine", "catalog", "server"));
+      Map.ofEntries(
+          Map.entry("ffi", Set.of()),
+          Map.entry("image", Set.of("ffi")),
+          Map.entry("testkit", Set.of("ffi", "image")),
+          Map.entry("nbd", Set.of("ffi", "image")),
+          Map.entry("img", Set.of("ffi", "image", "nbd")),
+          Map.entry("engine", Set.of("ffi", "image")),
+          Map.entry("catalog", Set.of("image", "engine")),
+          Map.entry("vm", Set.of("ffi", "image", "engine")),
+          Map.entry("api", Set.of()),
+          Map.entry("ops", Set.of("ffi", "image", "engine", "api")),
+          Map.entry("server", Set.of("ffi", "image", "nbd", "engine", "api", "ops")),
+          Map.entry("cli", Set.of("image", "img", "engine", "catalog", "api", "ops", "server")));
 
   /// The rooms of the engine from the lowest to the highest; each may know those before it. The one
   /// without a name puts the parts together.
@@ -100,7 +102,8 @@ class LayeringTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "ffi", "image", "testkit", "nbd", "img", "engine", "catalog", "vm", "server", "cli"
+        "ffi", "image", "testkit", "nbd", "img", "engine", "catalog", "vm", "api", "ops", "server",
+        "cli"
       })
   void eachModuleKnowsOnlyThoseBelow(String module) {
     String[] others =

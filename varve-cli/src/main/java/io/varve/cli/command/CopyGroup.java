@@ -12,6 +12,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
+import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -120,7 +121,7 @@ final class CopyGroup {
                   failures.put(disk, why);
                   lines.add("! %s: %s".formatted(disk, why.reason()));
                   if (!why.cure().isEmpty()) {
-                    lines.add("  cure: " + CureText.of(why.cure()));
+                    lines.add("  cure: " + Problems.cure(why.cure()));
                   }
                 }
               });

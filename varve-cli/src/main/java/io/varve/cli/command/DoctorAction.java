@@ -8,6 +8,7 @@ import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorReport.Ailment;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolView;
+import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -125,6 +126,6 @@ final class DoctorAction extends Action {
     }
     return each.repair() != null
         ? "--fix would: " + each.repair()
-        : "cure: " + CureText.of(each.cure());
+        : "cure: " + Problems.cure(each.cure());
   }
 }

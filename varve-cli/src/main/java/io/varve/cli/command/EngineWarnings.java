@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Observer;
 import io.varve.cli.Terminal;
 import io.varve.cli.text.Words;
 import io.varve.engine.ProgressListener;
@@ -9,7 +10,7 @@ import java.util.List;
 import java.util.Set;
 
 /// Prints the engine's warnings on standard error, each once, and passes its progress on.
-final class EngineWarnings implements ProgressListener {
+final class EngineWarnings implements ProgressListener, Observer {
   /// Bounds the memory of a server, which then repeats a warning occasionally.
   private static final int REMEMBERED = 256;
 

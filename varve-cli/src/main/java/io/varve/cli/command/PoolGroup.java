@@ -12,6 +12,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.StoreReserve;
+import io.varve.ops.dispatch.Problems;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -263,7 +264,7 @@ final class PoolGroup {
       for (RescanReport.Finding finding : report.findings()) {
         lines.add("  " + finding.file() + ": " + finding.problem());
         if (!finding.cure().isEmpty()) {
-          lines.add("    " + CureText.of(finding.cure()));
+          lines.add("    " + Problems.cure(finding.cure()));
         }
       }
       return lines;

@@ -11,6 +11,7 @@ import io.varve.engine.model.StoreReserve;
 import io.varve.engine.model.StoreView;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
+import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -127,7 +128,7 @@ final class PoolText {
       }
       verbs.row(verb.words(), (verdict.allowed() ? "yes: " : "no: ") + verdict.reason());
       if (!verdict.allowed() && !verdict.cure().isEmpty()) {
-        verbs.row("", "cure: " + CureText.of(verdict.cure()));
+        verbs.row("", "cure: " + Problems.cure(verdict.cure()));
       }
     }
     return session.table(verbs, "  ");

@@ -1,15 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Client;
+import io.varve.api.Observer;
+import io.varve.api.Operation;
+import io.varve.api.Response;
 import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.text.ByteSize;
-import io.varve.cli.text.Json;
 import io.varve.cli.text.ProgressLine;
 import io.varve.cli.text.Style;
 import io.varve.cli.text.Table;
 import io.varve.engine.Varve;
+import io.varve.engine.VarveHome;
+import io.varve.ops.Caller;
+import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.json.ApiJson;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -25,7 +33,10 @@ final class Session implements AutoCloseable {
 
   private final Root root;
   private final Terminal terminal;
+  private final Observer observer;
+  private final List<String> warnings = new ArrayList<>();
   private @Nullable Varve varve;
+  private @Nullable Client client;
   private @Nullable ProgressLine progress;
   private String progressPhase = "";
   private final Interrupt interrupt;
@@ -35,6 +46,7 @@ final class Session implements AutoCloseable {
     this.root = root;
     this.terminal = root.terminal();
     this.interrupt = new Interrupt(terminal);
+    this.observer = new EngineWarnings(terminal, this::progress);
   }
 
   static Session of(CommandSpec spec) {
@@ -53,6 +65,27 @@ final class Session implements AutoCloseable {
       varve = open;
     }
     return open;
+  }
+
+  /// Runs an operation, in this process or on the server, and shows its progress and warnings.
+  ///
+  /// @throws io.varve.api.ApiException if it is refused or fails
+  <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
+    Response<R> response = client().call(operation, request, observer);
+    warnings.addAll(response.warnings());
+    return response.result();
+  }
+
+  private Client client() {
+    if (client == null) {
+      Path home = VarveHome.resolve(root.home, terminal.environment());
+      client =
+          new Dispatcher(
+                  new Dispatcher.Environment(
+                      this::varve, home, terminal.clock(), terminal.environment()))
+              .client(Caller.trusted(System.getProperty("user.name", ""), Caller.Channel.COMMAND));
+    }
+    return client;
   }
 
   private boolean showsProgress() {
@@ -121,11 +154,12 @@ final class Session implements AutoCloseable {
     lines.forEach(line -> terminal.out().println(styled ? Style.marked(line) : line));
   }
 
-  /// Prints the result as JSON or as lines. A newline inside a line is escaped.
+  /// Prints the result as JSON, with the warnings of all calls, or as lines. A newline inside a
+  /// line is escaped.
   void answer(Object json, List<String> lines) {
     endProgress();
     if (root.json) {
-      terminal.out().print(Json.of(json) + "\n");
+      terminal.out().print(ApiJson.indented(ApiJson.withWarnings(json, warnings)) + "\n");
     } else {
       print(lines);
     }
@@ -197,6 +231,9 @@ final class Session implements AutoCloseable {
   public void close() {
     interrupt.close();
     endProgress();
+    if (client != null) {
+      client.close();
+    }
     if (varve != null) {
       varve.close();
     }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.snapshot.HoldSnapshot;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.HoldView;
 import io.varve.engine.model.SnapshotView;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -69,12 +72,21 @@ final class SnapshotLabels {
 
     @Override
     void run(Session session) {
-      String holder = by != null ? by : System.getProperty("user.name", "");
       DiskAddress address = SnapshotGroup.address(snapshot, name);
-      HoldView hold = session.varve().snapshots().hold(address, holder, reason);
+      io.varve.api.snapshot.Hold hold =
+          session.call(
+              SnapshotOperations.HOLD,
+              new HoldSnapshot(
+                  address.pool(), address.disk(), String.valueOf(address.snapshot()), by, reason));
+      HoldView view =
+          new HoldView(
+              hold.snapshot(),
+              Objects.requireNonNullElse(hold.holder(), ""),
+              Objects.requireNonNullElse(hold.reason(), ""),
+              hold.since());
       session.answer(
-          shape(hold),
-          "%s: held %s".formatted(hold.snapshot(), line(session, hold)),
+          hold,
+          "%s: held %s".formatted(hold.snapshot(), line(session, view)),
           "  release it with: varve snapshot release " + hold.snapshot());
     }
   }

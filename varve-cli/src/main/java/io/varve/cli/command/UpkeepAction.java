@@ -11,6 +11,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.ops.dispatch.Problems;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -153,7 +154,7 @@ final class UpkeepAction extends Action {
       boolean bad = event.kind() == Kind.FAILED || event.kind() == Kind.FULL;
       line(session, (bad ? "! " : "") + event.subject() + ": " + event.text());
       if (!event.cure().isEmpty()) {
-        line(session, "  cure: " + CureText.of(event.cure()));
+        line(session, "  cure: " + Problems.cure(event.cure()));
       }
     }
   }

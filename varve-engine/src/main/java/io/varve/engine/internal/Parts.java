@@ -68,6 +68,7 @@ public record Parts(
     Journal journal,
     Resolver resolver,
     Verbs verbs,
+    OpenSessions sessions,
     Sources sources,
     LayerSpaces spaces,
     DiskViews diskViews,
@@ -108,6 +109,16 @@ public record Parts(
     JobRunner jobs) {
 
   public static Parts of(Context context) {
+    return of(
+        context, new OpenSessions(context), new LayerSpaces(context::now, context.config().home()));
+  }
+
+  /// The same engine for another context: it shares the open chains and the caches.
+  public Parts with(Context other) {
+    return of(other, sessions, spaces);
+  }
+
+  private static Parts of(Context context, OpenSessions sessions, LayerSpaces spaces) {
     Resolver resolver = new Resolver(context);
     Runners runners =
         new Runners(new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context));
@@ -117,9 +128,7 @@ public record Parts(
     JobRunner jobs =
         new JobRunner(context, journal, new ChainRefresh(context, runners, definitions));
     Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners, waiting);
-    OpenSessions sessions = new OpenSessions(context);
     Sources sources = new Sources(context, sessions);
-    LayerSpaces spaces = new LayerSpaces(context::now, context.config().home());
     DiskViews diskViews = new DiskViews(context, spaces);
     MergeQueue queue = new MergeQueue(context);
     RemoveLayer remove = new RemoveLayer(context, journal);
@@ -138,6 +147,7 @@ public record Parts(
             journal,
             resolver,
             verbs,
+            sessions,
             sources,
             spaces,
             diskViews,

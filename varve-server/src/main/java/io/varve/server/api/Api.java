@@ -3,6 +3,7 @@ package io.varve.server.api;
 
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.Commands;
 import io.varve.server.RunningVerbs;
 import io.varve.server.client.JsonText;
@@ -28,6 +29,7 @@ public final class Api implements HttpHandler {
   static final String V1 = "/api/v1";
 
   private final Path socket;
+  private final TypedRoutes typed;
   private final Contract contract;
   private final Commands commands;
   private final Operations operations;
@@ -45,9 +47,11 @@ public final class Api implements HttpHandler {
       GuestReverts reverts,
       ExportPlaces places,
       Commands commands,
-      RunningVerbs verbs)
+      RunningVerbs verbs,
+      Dispatcher dispatcher)
       throws IOException {
     this.socket = socket;
+    this.typed = new TypedRoutes(dispatcher);
     this.contract = Contract.read();
     this.commands = commands;
     this.operations = new Operations(commands, verbs);
@@ -132,6 +136,10 @@ public final class Api implements HttpHandler {
           : Reply.wrongMethod(request, List.of("GET"));
     }
     String within = path.startsWith(V1 + "/") ? path.substring(V1.length()) : "";
+    Reply reply = request.async() ? null : typed.answer(request, within);
+    if (reply != null) {
+      return reply;
+    }
     Contract.Found found = contract.find(request.method(), within);
     if (found == null) {
       List<String> allowed = contract.methods(within);

@@ -2,9 +2,11 @@
 package io.varve.engine.internal.pool;
 
 import io.varve.engine.EngineConfig;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.image.op.Progress;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 
@@ -26,6 +28,16 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
     });
   }
 
+  /// The context of one request.
+  ///
+  /// @param pools the names of the only pools that it sees; empty for all
+  public Context forRequest(ProgressListener progress, Set<String> pools) {
+    if (!pools.isEmpty()) {
+      throw new UnsupportedOperationException("a view that is limited to pools");
+    }
+    return new Context(config.withProgress(progress), locks, rows);
+  }
+
   public long now() {
     return config.clock().millis();
   }
@@ -36,7 +48,7 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
 
   static UUID newId(EngineConfig config) {
     // The caller's supplier need not be safe for the threads of one verb.
-    synchronized (config) {
+    synchronized (config.ids()) {
       return config.ids().get();
     }
   }

@@ -9,26 +9,30 @@ import io.varve.engine.Disks;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Jobs;
 import io.varve.engine.Pools;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Schedules;
 import io.varve.engine.Snapshots;
 import io.varve.engine.Space;
 import io.varve.engine.Upkeep;
 import io.varve.engine.Varve;
 import io.varve.engine.Vms;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.copies.CopiesImpl;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.schedule.SchedulesImpl;
-import io.varve.engine.internal.space.LayerSpaces;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
+import io.varve.engine.view.EngineViews;
+import java.util.List;
+import java.util.Set;
 
 /// The engine behind the facade.
-public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provider {
-  private final Context context;
-  private final LayerSpaces spaces;
+public final class Engine implements Varve, EngineViews, DiskHost.Provider, GuestHost.Provider {
+  private final Parts parts;
+  private final boolean isView;
   private final Pools pools;
   private final Disks disks;
   private final Snapshots snapshots;
@@ -44,10 +48,10 @@ public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provide
   private final DiskHost host;
   private final GuestHost guests;
 
-  private Engine(Context context) {
-    Parts parts = Parts.of(context);
-    this.context = context;
-    this.spaces = parts.spaces();
+  private Engine(Parts parts, boolean isView) {
+    Context context = parts.context();
+    this.parts = parts;
+    this.isView = isView;
     this.pools = new PoolsImpl(parts);
     this.disks = new DisksImpl(parts);
     this.snapshots = new SnapshotsImpl(parts);
@@ -68,7 +72,23 @@ public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provide
 
   /// See [Varve#open].
   public static Varve open(EngineConfig config) {
-    return new Engine(MetadataLogs.context(config));
+    return new Engine(Parts.of(MetadataLogs.context(config)), false);
+  }
+
+  @Override
+  public Varve view(ProgressListener progress, Set<String> pools) {
+    return new Engine(parts.with(parts.context().forRequest(progress, pools)), true);
+  }
+
+  @Override
+  public List<String> poolsWithDisk(String name) {
+    return parts
+        .context()
+        .read(tx ->
+            tx.disksNamed(name).stream()
+                .flatMap(disk -> tx.pool(disk.pool()).stream())
+                .map(PoolRow::name)
+                .toList());
   }
 
   @Override
@@ -143,7 +163,9 @@ public final class Engine implements Varve, DiskHost.Provider, GuestHost.Provide
 
   @Override
   public void close() {
-    spaces.close();
-    context.rows().close();
+    if (!isView) {
+      parts.spaces().close();
+      parts.context().rows().close();
+    }
   }
 }

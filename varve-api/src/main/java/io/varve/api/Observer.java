@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api;
+
+/// Receives the progress and warnings of one request while it runs, from any thread.
+public interface Observer {
+  Observer NONE = (_, _, _) -> {};
+
+  /// Reports progress. A new phase starts from zero.
+  ///
+  /// @param totalBytes 0 if unknown
+  /// @throws java.util.concurrent.CancellationException to cancel the request
+  void progress(String phase, long doneBytes, long totalBytes);
+
+  /// Called once for each of the response's warnings, also if the request fails afterwards.
+  default void warning(String message) {}
+}

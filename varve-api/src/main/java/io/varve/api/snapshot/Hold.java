@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import io.varve.api.Doc;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A hold, which protects a snapshot from deletion.")
+public record Hold(
+    @Doc("The snapshot, as POOL/DISK@NAME.") String snapshot,
+    @Nullable String holder,
+    @Nullable String reason,
+    Instant since) {}

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The operations of Varve as data: descriptors, requests, results and errors.
+///
+/// The module is open so that its records can be mapped to JSON.
+@org.jspecify.annotations.NullMarked
+// Its users are built after it.
+@SuppressWarnings("module")
+open module io.varve.api {
+  requires static transitive org.jspecify;
+  requires transitive com.fasterxml.jackson.annotation;
+
+  exports io.varve.api to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.snapshot to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+}

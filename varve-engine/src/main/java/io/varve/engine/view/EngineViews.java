@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import io.varve.engine.ProgressListener;
+import io.varve.engine.Varve;
+import java.util.List;
+import java.util.Set;
+
+/// Makes views of an engine. A view shares the engine's catalog, caches and open chains.
+public interface EngineViews {
+  /// @param engine from [Varve#open], or a view
+  static EngineViews of(Varve engine) {
+    return (EngineViews) engine;
+  }
+
+  /// A view for one request. It is cheap, and closing it does nothing.
+  ///
+  /// @param progress receives the progress and warnings of calls on the view
+  /// @param pools the names of the only pools that exist in the view; empty for all pools
+  Varve view(ProgressListener progress, Set<String> pools);
+
+  /// The names of the pools that have a disk of this name. Opens no image.
+  List<String> poolsWithDisk(String name);
+}

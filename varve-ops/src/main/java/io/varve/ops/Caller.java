@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops;
+
+import io.varve.api.Permission;
+import io.varve.api.Role;
+import java.util.Set;
+
+/// Who makes a request.
+///
+/// @param name a user name, or the name of a token or a schedule
+/// @param pools the names of the pools that the caller is limited to; empty for no limit
+public record Caller(String name, Role role, Set<String> pools, Channel channel) {
+  /// How a request arrives.
+  public enum Channel {
+    /// A command that runs the operation in its own process.
+    COMMAND,
+    /// The server's Unix socket.
+    SOCKET,
+    /// The network, with a token.
+    NETWORK,
+    /// A schedule.
+    SCHEDULE
+  }
+
+  public Caller {
+    pools = Set.copyOf(pools);
+  }
+
+  /// A caller who is limited only by the permissions of this process.
+  public static Caller trusted(String name, Channel channel) {
+    return new Caller(name, Role.ADMIN, Set.of(), channel);
+  }
+
+  public boolean isLimitedToPools() {
+    return !pools.isEmpty();
+  }
+
+  public boolean sees(String pool) {
+    return pools.isEmpty() || pools.contains(pool);
+  }
+
+  /// A caller who is limited to pools never administers: a host path would reach other pools.
+  public boolean has(Permission permission) {
+    return role.compareTo(permission.role()) >= 0
+        && !(permission == Permission.ADMINISTER && isLimitedToPools());
+  }
+}

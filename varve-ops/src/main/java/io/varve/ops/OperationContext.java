@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops;
+
+import io.varve.api.Problem;
+import io.varve.engine.Varve;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Everything that a handler may use for one request.
+public interface OperationContext {
+  Caller caller();
+
+  /// The engine as this request sees it: it has only the caller's pools, and reports progress and
+  /// warnings to this request. It is opened on first use, and must not be closed.
+  Varve varve();
+
+  /// The home directory.
+  Path home();
+
+  InstantSource clock();
+
+  /// The environment of the process that runs the handler.
+  Map<String, String> environment();
+
+  /// Reports progress of work outside the engine.
+  ///
+  /// @throws java.util.concurrent.CancellationException if the request was cancelled
+  void progress(String phase, long doneBytes, long totalBytes);
+
+  /// Adds a warning to the response.
+  void warn(String message);
+
+  /// Names a pool that the request affects, so that callers who are limited to it see the audit
+  /// record. The dispatcher does this for the request's `pool` and `disk` fields.
+  void concerns(String pool);
+
+  /// Writes an audit record for something that the handler did on behalf of a schedule.
+  ///
+  /// @param action such as `createSnapshot`
+  /// @param problem null if it succeeded
+  void auditScheduled(
+      String schedule,
+      String action,
+      String subject,
+      List<String> pools,
+      @Nullable Problem problem);
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.dispatch;
+
+import io.varve.api.ApiException;
+import io.varve.api.Client;
+import io.varve.api.Observer;
+import io.varve.api.Operation;
+import io.varve.api.Problem;
+import io.varve.api.Response;
+import io.varve.engine.Varve;
+import io.varve.ops.Caller;
+import io.varve.ops.Handler;
+import io.varve.ops.Handlers;
+import io.varve.ops.audit.AuditLog;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Supplier;
+
+/// Runs requests: the one path from the command line and from HTTP to a handler. Thread-safe.
+public final class Dispatcher {
+  /// What handlers run in.
+  ///
+  /// @param engine returns the same engine on each call; the dispatcher does not close it
+  /// @param variables the environment variables of the process
+  public record Environment(
+      Supplier<Varve> engine, Path home, InstantSource clock, Map<String, String> variables) {}
+
+  private final Environment environment;
+  private final AuditLog audit;
+  private final HandlerTable table = new HandlerTable();
+
+  public Dispatcher(Environment environment) {
+    this.environment = environment;
+    this.audit = new AuditLog(environment.home());
+  }
+
+  /// Takes the handlers that only a server has.
+  public Handlers handlers() {
+    return table;
+  }
+
+  /// All operations that have a handler here.
+  public List<Operation<?, ?>> operations() {
+    return table.operations();
+  }
+
+  public AuditLog audit() {
+    return audit;
+  }
+
+  /// A client that makes all its requests as `caller`.
+  public Client client(Caller caller) {
+    return new Client() {
+      @Override
+      public <Q extends Record, R> Response<R> call(
+          Operation<Q, R> operation, Q request, Observer observer) {
+        return dispatch(operation, request, caller, UUID.randomUUID().toString(), observer);
+      }
+    };
+  }
+
+  /// Authorizes and runs a request, and audits its start and its outcome.
+  ///
+  /// @param requestId connects the audit records of the request
+  /// @throws ApiException if it is refused or fails
+  public <Q extends Record, R> Response<R> dispatch(
+      Operation<Q, R> operation, Q request, Caller caller, String requestId, Observer observer) {
+    RequestContext context = new RequestContext(environment, audit, caller, observer);
+    RequestAudit trail = new RequestAudit(operation, request, requestId, context);
+    try {
+      Authorization.check(caller, operation, request);
+      Handler<Q, R> handler = table.find(operation);
+      if (handler == null) {
+        throw new ApiException(
+            Problem.of(
+                422, "no-server", operation.id() + " needs a server", "Start one: varve serve"));
+      }
+      trail.started();
+      R result = handler.handle(request, context);
+      trail.ended(null);
+      return new Response<>(result, context.warnings());
+    } catch (IOException | RuntimeException | OutOfMemoryError e) {
+      ApiException failure =
+          e instanceof ApiException own ? own : new ApiException(Problems.of(e), e);
+      trail.ended(failure.problem());
+      throw failure;
+    }
+  }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.dispatch;
+
+import io.varve.ops.Handlers;
+import io.varve.ops.snapshot.SnapshotHandlers;
+
+/// The packages of handlers. Each is loaded on first use, so a command loads only its own.
+enum Feature {
+  SNAPSHOT;
+
+  void register(Handlers handlers) {
+    switch (this) {
+      case SNAPSHOT -> SnapshotHandlers.register(handlers);
+    }
+  }
+}

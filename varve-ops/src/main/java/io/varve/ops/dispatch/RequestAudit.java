@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.dispatch;
+
+import io.varve.api.Operation;
+import io.varve.api.Problem;
+import io.varve.engine.view.EngineViews;
+import io.varve.ops.audit.AuditRecord;
+import io.varve.ops.json.ApiJson;
+import io.varve.ops.json.RecordFields;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Writes the audit records of one request. A start without an outcome marks a crash.
+final class RequestAudit {
+  private final Operation<?, ?> operation;
+  private final Record request;
+  private final String requestId;
+  private final RequestContext context;
+
+  RequestAudit(
+      Operation<?, ?> operation, Record request, String requestId, RequestContext context) {
+    this.operation = operation;
+    this.request = request;
+    this.requestId = requestId;
+    this.context = context;
+  }
+
+  void started() {
+    if (!operation.audited()) {
+      return;
+    }
+    String pool = field("pool");
+    String disk = field("disk");
+    if (pool != null) {
+      context.concerns(pool);
+    } else if (disk != null) {
+      EngineViews.of(context.varve()).poolsWithDisk(disk).forEach(context::concerns);
+    }
+    write(AuditRecord.Outcome.STARTED, null);
+  }
+
+  /// A request that was denied is recorded even if it would have changed nothing.
+  void ended(@Nullable Problem problem) {
+    AuditRecord.Outcome outcome = AuditRecord.Outcome.of(problem);
+    if (operation.audited() || outcome == AuditRecord.Outcome.DENIED) {
+      write(outcome, problem);
+    }
+  }
+
+  private void write(AuditRecord.Outcome outcome, @Nullable Problem problem) {
+    context.write(
+        new AuditRecord(
+            0,
+            context.clock().instant(),
+            requestId,
+            context.caller().name(),
+            context.caller().channel(),
+            operation.id(),
+            subject(),
+            context.pools(),
+            outcome,
+            ApiJson.tree(request),
+            problem));
+  }
+
+  /// What the request names, as on the command line: `main/web@monday`.
+  private String subject() {
+    String pool = field("pool");
+    String disk = field("disk");
+    String owner = disk != null ? disk : field("vm");
+    if (owner == null) {
+      return Stream.of(pool, field("name"), field("what"), field("job"))
+          .filter(Objects::nonNull)
+          .collect(Collectors.joining("/"));
+    }
+    List<String> pools = context.pools();
+    if (disk != null && pool == null && pools.size() == 1 && !disk.contains("/")) {
+      pool = pools.getFirst();
+    }
+    String snapshot = field("snapshot");
+    if (snapshot == null && operation.path().endsWith("/snapshots")) {
+      snapshot = field("name");
+    }
+    return (pool == null ? "" : pool + "/") + owner + (snapshot == null ? "" : "@" + snapshot);
+  }
+
+  private @Nullable String field(String name) {
+    return RecordFields.value(request, name) instanceof String text ? text : null;
+  }
+}

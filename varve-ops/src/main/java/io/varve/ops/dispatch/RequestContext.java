@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.dispatch;
+
+import io.varve.api.Observer;
+import io.varve.api.Problem;
+import io.varve.engine.ProgressListener;
+import io.varve.engine.Varve;
+import io.varve.engine.view.EngineViews;
+import io.varve.ops.Caller;
+import io.varve.ops.OperationContext;
+import io.varve.ops.audit.AuditLog;
+import io.varve.ops.audit.AuditRecord;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The state of one request: its engine view, its warnings and the pools that it affects.
+final class RequestContext implements OperationContext, ProgressListener {
+  /// Bounds a response in which every disk has the same kind of warning.
+  private static final int MAX_WARNINGS = 256;
+
+  private final Dispatcher.Environment host;
+  private final AuditLog audit;
+  private final Caller caller;
+  private final Observer observer;
+  private final Set<String> warnings = new LinkedHashSet<>();
+  private final Set<String> pools = new TreeSet<>();
+  private @Nullable Varve view;
+
+  RequestContext(Dispatcher.Environment host, AuditLog audit, Caller caller, Observer observer) {
+    this.host = host;
+    this.audit = audit;
+    this.caller = caller;
+    this.observer = observer;
+  }
+
+  @Override
+  public Caller caller() {
+    return caller;
+  }
+
+  @Override
+  public synchronized Varve varve() {
+    if (view == null) {
+      view = EngineViews.of(host.engine().get()).view(this, caller.pools());
+    }
+    return view;
+  }
+
+  @Override
+  public Path home() {
+    return host.home();
+  }
+
+  @Override
+  public InstantSource clock() {
+    return host.clock();
+  }
+
+  @Override
+  public Map<String, String> environment() {
+    return host.variables();
+  }
+
+  @Override
+  public void progress(String phase, long doneBytes, long totalBytes) {
+    observer.progress(phase, doneBytes, totalBytes);
+  }
+
+  @Override
+  public void warning(String message) {
+    warn(message);
+  }
+
+  @Override
+  public synchronized void warn(String message) {
+    if (warnings.size() > MAX_WARNINGS) {
+      return;
+    }
+    String text = warnings.size() < MAX_WARNINGS ? message : "further warnings are not shown";
+    if (warnings.add(text)) {
+      observer.warning(text);
+    }
+  }
+
+  synchronized List<String> warnings() {
+    return List.copyOf(warnings);
+  }
+
+  @Override
+  public synchronized void concerns(String pool) {
+    pools.add(pool);
+  }
+
+  synchronized List<String> pools() {
+    return List.copyOf(pools);
+  }
+
+  @Override
+  public void auditScheduled(
+      String schedule,
+      String action,
+      String subject,
+      List<String> affected,
+      @Nullable Problem problem) {
+    write(
+        new AuditRecord(
+            0,
+            clock().instant(),
+            UUID.randomUUID().toString(),
+            schedule,
+            Caller.Channel.SCHEDULE,
+            action,
+            subject,
+            affected,
+            AuditRecord.Outcome.of(problem),
+            null,
+            problem));
+  }
+
+  /// A failure is only a warning: a delete must work when the home's file system is full.
+  void write(AuditRecord record) {
+    try {
+      audit.append(record);
+    } catch (IOException e) {
+      warn("the audit log cannot be written: " + Problems.of(e).detail());
+    }
+  }
+}

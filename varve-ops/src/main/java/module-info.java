@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// One handler for each operation, and the dispatcher that authorizes, runs and audits them.
+@org.jspecify.annotations.NullMarked
+// Its users are built after it.
+@SuppressWarnings("module")
+module io.varve.ops {
+  requires static transitive org.jspecify;
+  requires transitive io.varve.api;
+  requires transitive io.varve.engine;
+  requires transitive tools.jackson.databind;
+
+  exports io.varve.ops to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.audit to
+      io.varve.cli,
+      io.varve.server,
+      tools.jackson.databind;
+  exports io.varve.ops.dispatch to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.json to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.openapi to
+      io.varve.cli,
+      io.varve.server;
+
+  opens io.varve.ops.audit to
+      tools.jackson.databind;
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops;
+
+import io.varve.api.Observer;
+import io.varve.api.Operation;
+import io.varve.api.Role;
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.Varve;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.PoolSpec;
+import io.varve.ops.dispatch.Dispatcher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Set;
+
+/// An engine and a dispatcher on a temporary home, for tests of handlers.
+public final class OpsBed implements AutoCloseable {
+  public static final Caller ADMIN = Caller.trusted("ann", Caller.Channel.COMMAND);
+
+  private final Path folder;
+  private final Varve varve;
+  private final Dispatcher dispatcher;
+
+  public OpsBed(Path folder) throws IOException {
+    Path home = Files.createDirectories(folder.resolve("home"));
+    this.folder = folder;
+    this.varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)));
+    this.dispatcher =
+        new Dispatcher(
+            new Dispatcher.Environment(() -> varve, home, InstantSource.system(), System.getenv()));
+  }
+
+  /// A caller with a token.
+  public static Caller token(Role role, String... pools) {
+    return new Caller("bot", role, Set.of(pools), Caller.Channel.NETWORK);
+  }
+
+  public Varve varve() {
+    return varve;
+  }
+
+  public Dispatcher dispatcher() {
+    return dispatcher;
+  }
+
+  /// Creates a virtual pool with empty disks of 8 MiB.
+  public void pool(String name, String... disks) {
+    varve.pools().create(PoolSpec.virtual(name, folder.resolve(name)));
+    for (String disk : disks) {
+      varve.disks().create(name, disk, DiskSpec.of(8 << 20));
+    }
+  }
+
+  public <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
+    return call(ADMIN, operation, request);
+  }
+
+  public <Q extends Record, R> R call(Caller caller, Operation<Q, R> operation, Q request) {
+    return dispatcher.client(caller).call(operation, request, Observer.NONE).result();
+  }
+
+  @Override
+  public void close() {
+    varve.close();
+  }
+}

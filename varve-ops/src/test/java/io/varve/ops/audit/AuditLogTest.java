@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.audit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.ops.Caller;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AuditLogTest {
+  @TempDir Path home;
+
+  private static AuditRecord record(int number) {
+    return new AuditRecord(
+        0,
+        Instant.EPOCH,
+        "r",
+        "ann",
+        Caller.Channel.COMMAND,
+        "test",
+        "s" + number,
+        List.of(),
+        AuditRecord.Outcome.SUCCEEDED,
+        null,
+        null);
+  }
+
+  @Test
+  void aReaderResumesAfterAnyRecordAcrossFiles() throws IOException {
+    AuditLog log = new AuditLog(home, 500);
+    List<Long> ids = new ArrayList<>();
+    for (int i = 0; i < 20; i++) {
+      ids.add(log.append(record(i)));
+    }
+
+    for (int i = 0; i < ids.size(); i++) {
+      AuditLog.Page page = log.read(ids.get(i) + 1, 100);
+      assertThat(page.records()).extracting(AuditRecord::id).isEqualTo(ids.subList(i + 1, 20));
+      assertThat(page.unreadable()).isZero();
+      assertThat(page.next()).isEqualTo(log.end());
+    }
+    assertThat(log.read(log.read(0, 7).next(), 1).records().getFirst().subject()).isEqualTo("s7");
+  }
+
+  @Test
+  void deletesTheOldestFiles() throws IOException {
+    AuditLog log = new AuditLog(home, 1);
+    for (int i = 0; i < 20; i++) {
+      log.append(record(i));
+    }
+
+    assertThat(log.read(0, 100).records())
+        .hasSize(16)
+        .first()
+        .extracting(AuditRecord::id)
+        .isEqualTo(log.start());
+  }
+
+  @Test
+  void anIncompleteLineHidesNoLaterRecord() throws IOException {
+    AuditLog log = new AuditLog(home);
+    log.append(record(1));
+    Files.writeString(
+        home.resolve("audit/0000000000000001.jsonl"), "{\"id\":", StandardOpenOption.APPEND);
+    assertThat(log.read(0, 100).unreadable()).isZero();
+    long id = log.append(record(2));
+
+    assertThat(log.read(0, 100).records()).extracting(AuditRecord::id).containsExactly(1L, id);
+    assertThat(log.read(0, 100).unreadable()).isOne();
+  }
+}
