@@ -5,6 +5,7 @@ import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.SpaceAccount;
 import java.util.List;
+import java.util.Map;
 
 /// The space that each disk and snapshot holds. The figures are read from the tables of the layers,
 /// none is estimated; what frozen layers say is kept in memory for as long as their files stay as
@@ -29,6 +30,13 @@ public interface Space {
   /// of thousands of snapshots would free takes longer than all else.
   default PoolSpace disks(String pool) {
     return pool(pool);
+  }
+
+  /// The data that no disk reads any more and that snapshots keep, including recoverable ones, by
+  /// the address of the disk whose layers store it. Disks whose figure is unknown because a layer
+  /// cannot be read are left out. A disk without snapshots and relatives is not read.
+  default Map<String, Long> heldBySnapshots(String pool) {
+    return Map.of();
   }
 
   /// Bytes that the memory, firmware variables and notes of VM states take in a pool, beside its

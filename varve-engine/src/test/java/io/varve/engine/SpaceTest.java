@@ -24,6 +24,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -70,6 +71,21 @@ final class SpaceTest {
     assertThat(d.referencedBytes()).isEqualTo(3 * BLOCK);
     assertThat(d.exclusiveBytes()).isEqualTo(BLOCK);
     assertThat(d.sharedWith()).containsExactly("p/d@s");
+  }
+
+  @Test
+  void snapshotsHoldWhatNoDiskReadsEvenIfTheyShareIt() {
+    bed.write("d", 0, 1, 3 * BLOCK);
+    assertThat(bed.varve.space().heldBySnapshots("p")).isEqualTo(Map.of("p/d", 0L));
+    snapshot("a");
+    snapshot("b");
+    bed.write("d", 0, 2, 2 * BLOCK);
+    assertThat(bed.varve.space().heldBySnapshots("p")).isEqualTo(Map.of("p/d", 2L * BLOCK));
+
+    bed.varve.clones().fast(at("d@b"), "c");
+    bed.write("c", 0, 3, BLOCK);
+    assertThat(bed.varve.space().heldBySnapshots("p"))
+        .isEqualTo(Map.of("p/d", (long) BLOCK, "p/c", 0L));
   }
 
   @Test
@@ -138,6 +154,8 @@ final class SpaceTest {
     }
     bed.write("d", 0, 2, BLOCK);
     bed.write("d", 2 * BLOCK, 4, BLOCK);
+    // One block of each snapshot, and the tables of the compute snapshot.
+    assertThat(bed.varve.space().heldBySnapshots("p").get("p/d")).isGreaterThan(2L * BLOCK);
     SpaceAccount inside = of("d@inside");
     assertThat(inside.referencedBytes()).isEqualTo(3 * BLOCK);
     assertThat(inside.exclusiveBytes()).isEqualTo(BLOCK);

@@ -12,6 +12,8 @@ import java.util.UUID;
 /// @param cure what a person can do; empty where there is nothing to do
 /// @param freedBytes that the store got back at once
 /// @param jobs that free the rest
+/// @param schedules that caused it; several if disks of one VM were due together, none for expiry
+/// @param pools the names of the pools that it concerns, if they are known
 public record UpkeepEvent(
     Kind kind,
     String subject,
@@ -19,10 +21,26 @@ public record UpkeepEvent(
     String text,
     String cure,
     long freedBytes,
-    List<UUID> jobs) {
+    List<UUID> jobs,
+    List<ScheduleSubject> schedules,
+    List<String> pools) {
   public UpkeepEvent {
     snapshots = List.copyOf(snapshots);
     jobs = List.copyOf(jobs);
+    schedules = List.copyOf(schedules);
+    pools = List.copyOf(pools);
+  }
+
+  /// An event of no schedule and no pool.
+  public UpkeepEvent(
+      Kind kind,
+      String subject,
+      List<String> snapshots,
+      String text,
+      String cure,
+      long freedBytes,
+      List<UUID> jobs) {
+    this(kind, subject, snapshots, text, cure, freedBytes, jobs, List.of(), List.of());
   }
 
   /// What happened.

@@ -3,8 +3,10 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import java.io.IOException;
@@ -13,10 +15,33 @@ import java.util.List;
 import java.util.UUID;
 import java.util.function.Consumer;
 
-/// Reports what upkeep does to a listener.
-record Events(Consumer<UpkeepEvent> heard) {
+/// Reports what upkeep does to a listener. For one thread.
+final class Events {
+  private final Consumer<UpkeepEvent> listener;
+
+  /// The origin of the events of the running step.
+  private List<ScheduleSubject> schedules = List.of();
+
+  private List<String> pools = List.of();
+
+  Events(Consumer<UpkeepEvent> listener) {
+    this.listener = listener;
+  }
+
+  private void report(
+      Kind kind,
+      String subject,
+      List<String> snapshots,
+      String text,
+      String cure,
+      long freed,
+      List<UUID> jobs) {
+    listener.accept(
+        new UpkeepEvent(kind, subject, snapshots, text, cure, freed, jobs, schedules, pools));
+  }
+
   void add(Kind kind, String subject, List<String> snapshots, String text) {
-    heard.accept(new UpkeepEvent(kind, subject, snapshots, text, "", 0, List.of()));
+    report(kind, subject, snapshots, text, "", 0, List.of());
   }
 
   /// @param outcomes of all disks that the snapshots were of
@@ -28,7 +53,7 @@ record Events(Consumer<UpkeepEvent> heard) {
       Collection<DeleteOutcome> outcomes) {
     long freed = outcomes.stream().mapToLong(DeleteOutcome::freedBytes).sum();
     List<UUID> jobs = outcomes.stream().flatMap(each -> each.jobs().stream()).toList();
-    heard.accept(new UpkeepEvent(kind, subject, snapshots, text, "", freed, jobs));
+    report(kind, subject, snapshots, text, "", freed, jobs);
   }
 
   /// A step of upkeep.
@@ -53,11 +78,38 @@ record Events(Consumer<UpkeepEvent> heard) {
     }
   }
 
+  /// Like [#attempt(String, String, Step)], for a step of these units' schedules.
+  boolean attempt(List<Unit> units, String subject, String consequence, Step step) {
+    schedules = units.stream().map(unit -> unit.schedule().subject()).distinct().toList();
+    pools =
+        units.stream()
+            .flatMap(unit -> unit.disks().stream())
+            .map(disk -> disk.site().row().name())
+            .distinct()
+            .toList();
+    return attemptWithOrigin(subject, consequence, step);
+  }
+
+  /// Like [#attempt(String, String, Step)], for a step in one pool.
+  boolean attempt(PoolSite site, String consequence, Step step) {
+    pools = List.of(site.row().name());
+    return attemptWithOrigin(site.row().name(), consequence, step);
+  }
+
+  private boolean attemptWithOrigin(String subject, String consequence, Step step) {
+    try {
+      return attempt(subject, consequence, step);
+    } finally {
+      schedules = List.of();
+      pools = List.of();
+    }
+  }
+
   void full(String subject, String text, String cure) {
-    heard.accept(new UpkeepEvent(Kind.FULL, subject, List.of(), text, cure, 0, List.of()));
+    report(Kind.FULL, subject, List.of(), text, cure, 0, List.of());
   }
 
   void failed(String subject, String text, String cure) {
-    heard.accept(new UpkeepEvent(Kind.FAILED, subject, List.of(), text, cure, 0, List.of()));
+    report(Kind.FAILED, subject, List.of(), text, cure, 0, List.of());
   }
 }

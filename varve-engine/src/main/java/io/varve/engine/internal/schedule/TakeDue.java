@@ -127,7 +127,7 @@ final class TakeDue {
     Set<Resolver.Found> done = new HashSet<>();
     for (Batch batch : batches) {
       if (ready.containsAll(batch.disks)
-          && events.attempt(batch.label(), "no snapshot", () -> take(batch, taken))) {
+          && events.attempt(batch.units, batch.label(), "no snapshot", () -> take(batch, taken))) {
         done.addAll(batch.disks);
       }
     }

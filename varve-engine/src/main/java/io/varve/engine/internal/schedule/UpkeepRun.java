@@ -89,8 +89,7 @@ final class UpkeepRun {
       units.sites().stream()
           .filter(site -> needed.contains(site.row().id()))
           .sorted(Comparator.comparing(site -> site.row().id()))
-          .forEach(
-              site -> events.attempt(site.row().name(), "upkeep did not run", () -> open(site)));
+          .forEach(site -> events.attempt(site, "upkeep did not run", () -> open(site)));
       runIn(own, withOpenPools(selected), new Retention(context, services, notes, units));
     } finally {
       for (PoolLocks.Held lock : locks) {
@@ -188,6 +187,7 @@ final class UpkeepRun {
     Instant after = context.config().clock().instant();
     for (Unit unit : units) {
       events.attempt(
+          List.of(unit),
           unit.label(),
           "retention was not applied",
           () -> {
@@ -201,15 +201,11 @@ final class UpkeepRun {
       ClockWatch clock = clocks.get(site.row().id());
       if (clock != null) {
         events.attempt(
-            site.row().name(),
-            "expired snapshots were not deleted",
-            () -> delete.expired(site, clock));
+            site, "expired snapshots were not deleted", () -> delete.expired(site, clock));
       }
       if (clock != null && !dryRun) {
         events.attempt(
-            site.row().name(),
-            "records of deleted snapshots were not removed",
-            () -> delete.tidy(site));
+            site, "records of deleted snapshots were not removed", () -> delete.tidy(site));
       }
     }
   }
@@ -219,6 +215,7 @@ final class UpkeepRun {
     List<Unit> due = new ArrayList<>();
     for (Unit unit : all) {
       events.attempt(
+          List.of(unit),
           unit.label(),
           "no snapshot",
           () -> {

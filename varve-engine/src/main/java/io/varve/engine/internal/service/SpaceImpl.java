@@ -24,13 +24,16 @@ import io.varve.engine.model.SpaceAccount;
 import io.varve.engine.model.SpaceView;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -105,6 +108,28 @@ final class SpaceImpl implements Space {
       }
       totals.nodes.sort(Comparator.comparing(SpaceAccount::address));
       return totals.of(name, disks.stream().mapToLong(DiskRow::size).sum());
+    });
+  }
+
+  @Override
+  public Map<String, Long> heldBySnapshots(String pool) {
+    return Problems.guard(() -> {
+      PoolSite site = parts.resolver().pool(pool);
+      List<DiskRow> disks = parts.context().read(tx -> tx.disksOfPool(site.row().id()));
+      Map<UUID, Long> held = new HashMap<>();
+      for (UUID id : disks.stream().map(DiskRow::family).distinct().toList()) {
+        Family family = parts.context().read(tx -> Family.read(tx, id));
+        if (site.virtual() && family.layers().size() == 1) {
+          held.put(family.layers().iterator().next().disk(), 0L);
+        } else {
+          held.putAll(SpaceTree.of(site, family, parts.spaces()).heldBySnapshots());
+        }
+      }
+      return disks.stream()
+          .filter(disk -> held.containsKey(disk.id()))
+          .collect(
+              Collectors.toMap(
+                  disk -> pool + "/" + disk.name(), disk -> held.getOrDefault(disk.id(), 0L)));
     });
   }
 

@@ -4,13 +4,17 @@ package io.varve.engine.internal.space;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Looks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SpaceView;
+import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// The layers of a family as [SpaceSweep] wants them: each before all that stands on it, and the
@@ -186,12 +191,50 @@ public final class SpaceTree {
 
   /// @param deleted deleted snapshots that can come back count as readers
   public SpaceSweep sweep(int focus, boolean deleted) {
+    return sweep(
+        focus,
+        node -> node.address() != null || (deleted && node.layer().role() == NodeRole.DELETED));
+  }
+
+  /// The data that snapshots read and no disk does, by the id of the disk whose layers store it.
+  /// Empty if a layer cannot be read.
+  public Map<UUID, Long> heldBySnapshots() throws IOException {
+    Map<UUID, Long> held = new HashMap<>();
+    if (unread > 0) {
+      return held;
+    }
+    long[] unreferenced = sweep(-1, true).dead;
+    long[] notInDisks =
+        sweep(-1, node -> node.inside() == null && node.layer().role() == NodeRole.ACTIVE).dead;
+    for (int i = 0; i < nodes.size(); i++) {
+      Node node = nodes.get(i);
+      if (node.inside() == null) {
+        long bytes = notInDisks[i] - unreferenced[i] + heldByComputeSnapshots(node);
+        held.merge(node.layer().disk(), bytes, Long::sum);
+      }
+    }
+    return held;
+  }
+
+  /// Includes their tables.
+  private long heldByComputeSnapshots(Node node) throws IOException {
+    if (node.said() == null || node.said().inside().isEmpty()) {
+      return 0;
+    }
+    return Looks.steady(() -> {
+      try (Qcow2Layer layer = LayerFiles.openToLook(site.file(node.layer()))) {
+        return layer.snapshots().freedByDeleting(layer.snapshots().list());
+      }
+    });
+  }
+
+  private SpaceSweep sweep(int focus, Predicate<Node> reads) {
     BitSet live = new BitSet(nodes.size());
     LayerRuns[] runs = new LayerRuns[nodes.size()];
     int[] end = new int[nodes.size()];
     for (int i = 0; i < runs.length; i++) {
       Node node = nodes.get(i);
-      live.set(i, node.address() != null || (deleted && node.layer().role() == NodeRole.DELETED));
+      live.set(i, reads.test(node));
       end[i] = ends.get(i);
       LayerSpaces.Inside inside = node.inside();
       LayerSpaces.LayerSpace said = node.said();
