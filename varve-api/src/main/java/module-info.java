@@ -14,7 +14,19 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.job to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.pool to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.snapshot to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.vm to
       io.varve.cli,
       io.varve.ops,
       io.varve.server;

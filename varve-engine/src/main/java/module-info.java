@@ -19,6 +19,7 @@ module io.varve.engine {
   exports io.varve.engine.policy;
   exports io.varve.engine.serve to
       io.varve.cli,
+      io.varve.ops,
       io.varve.server;
   exports io.varve.engine.view to
       io.varve.ops,

@@ -20,10 +20,19 @@ module io.varve.ops {
   exports io.varve.ops.dispatch to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.job to
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.ops.json to
       io.varve.cli,
       io.varve.server;
   exports io.varve.ops.openapi to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.pool to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.vm to
       io.varve.cli,
       io.varve.server;
 

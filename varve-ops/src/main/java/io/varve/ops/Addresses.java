@@ -21,6 +21,12 @@ public final class Addresses {
     return DiskAddress.parseDisk(pool == null ? disk : pool + "/" + disk);
   }
 
+  /// The pool of an address of the form `pool` or `pool/disk`.
+  public static String pool(String address) {
+    int slash = address.indexOf('/');
+    return slash < 0 ? address : address.substring(0, slash);
+  }
+
   /// @param snapshot null for the disk itself
   public static DiskAddress of(@Nullable String pool, String disk, @Nullable String snapshot) {
     return snapshot == null ? disk(pool, disk) : disk(pool, disk).at(snapshot);

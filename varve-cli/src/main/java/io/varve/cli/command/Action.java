@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
 import io.varve.engine.VarveException;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -22,7 +23,7 @@ abstract class Action implements Callable<Integer> {
     try (Session session = Session.of(own)) {
       try {
         run(session);
-      } catch (VarveException e) {
+      } catch (VarveException | ApiException e) {
         throw OtherKind.named(session, own, e);
       }
       return session.exitCode();

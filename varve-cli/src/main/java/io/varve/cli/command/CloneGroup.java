@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.InstantClone;
-import io.varve.engine.model.JobView;
+import io.varve.ops.job.JobResults;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -170,7 +171,7 @@ final class CloneGroup {
       requireSamePool(
           session, from, target, "--instant creates the clone", "omit --instant to copy");
       InstantClone clone = session.varve().clones().instant(from, target.disk());
-      JobView job = session.varve().jobs().show(clone.job().toString());
+      Job job = JobResults.of(session.varve(), session.varve().jobs().show(clone.job().toString()));
       List<String> lines = new ArrayList<>();
       lines.add(
           "disk %s: full clone of %s; a job will copy its data"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
 import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.JobView;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,7 @@ final class DeleteChoice {
 
   /// Runs the jobs that the deletes have left, unless they are left to `varve job run`.
   Told finish(Session session, List<Deleted> deleted) {
-    List<JobView> jobs =
+    List<Job> jobs =
         LeftJobs.run(
             session,
             deleted.stream().flatMap(each -> each.outcome.jobs().stream()).toList(),

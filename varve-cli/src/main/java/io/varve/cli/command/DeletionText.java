@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
+import io.varve.api.job.JobState;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.JobState;
-import io.varve.engine.model.JobView;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -23,7 +23,7 @@ final class DeletionText {
   }
 
   /// Jobs that the text of the deletions does not cover: those not done, and those of others.
-  static List<JobView> worthALine(List<DeleteOutcome> outcomes, List<JobView> jobs) {
+  static List<Job> worthALine(List<DeleteOutcome> outcomes, List<Job> jobs) {
     return jobs.stream()
         .filter(job ->
             job.state() != JobState.DONE

@@ -2,10 +2,10 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import io.varve.cli.text.ByteSize;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskIo;
+import io.varve.ops.ByteSize;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -12,6 +12,7 @@ import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
+import io.varve.ops.Glob;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

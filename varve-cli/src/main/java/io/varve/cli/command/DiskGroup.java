@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import io.varve.cli.text.ByteSize;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
@@ -10,6 +9,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SpaceAccount;
+import io.varve.ops.ByteSize;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
+import io.varve.ops.Glob;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.FlattenPreview;
-import io.varve.engine.model.JobView;
+import io.varve.ops.job.JobResults;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -49,7 +50,10 @@ final class FlattenAction extends Action {
     List<String> lines = new ArrayList<>();
     String id = dryRun ? null : session.varve().clones().flatten(address).toString();
     if (id != null) {
-      JobView job = background ? session.varve().jobs().show(id) : session.varve().jobs().run(id);
+      Job job =
+          JobResults.of(
+              session.varve(),
+              background ? session.varve().jobs().show(id) : session.varve().jobs().run(id));
       lines.addAll(LeftJobs.lines(session, List.of(job)));
     }
     lines.addFirst(

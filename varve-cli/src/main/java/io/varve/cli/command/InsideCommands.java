@@ -5,6 +5,7 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.engine.Varve;
+import io.varve.ops.Glob;
 import io.varve.server.Commands;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;

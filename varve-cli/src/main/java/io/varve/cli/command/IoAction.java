@@ -2,12 +2,12 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import io.varve.cli.text.ByteSize;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.IoProbeSpec;
+import io.varve.ops.ByteSize;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

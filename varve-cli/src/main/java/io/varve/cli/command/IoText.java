@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.text.ByteSize;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.DiskIo;
@@ -9,6 +8,7 @@ import io.varve.engine.model.GuestIo;
 import io.varve.engine.model.HostIo;
 import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.ops.ByteSize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Operation;
+import io.varve.api.job.AwaitJobs;
+import io.varve.api.job.Job;
+import io.varve.api.job.JobList;
+import io.varve.api.job.JobOperations;
+import io.varve.api.job.JobRequest;
+import io.varve.api.job.JobState;
+import io.varve.api.job.ListJobs;
+import io.varve.api.job.RunJobs;
+import io.varve.api.job.SetJob;
 import io.varve.cli.ExitCode;
-import io.varve.cli.UsageException;
-import io.varve.engine.Jobs;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.JobState;
-import io.varve.engine.model.JobView;
-import io.varve.engine.model.JobWindow;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiFunction;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -64,23 +69,9 @@ final class JobGroup {
 
     @Override
     void run(Session session) {
-      Filter filter = new Filter(pool);
-      List<JobView> jobs =
-          pool == null || filter.isPool(session.varve())
-              ? session.varve().jobs().list(pool, all)
-              : session.varve().jobs().list(null, all).stream()
-                  .filter(job -> isOf(filter, job))
-                  .toList();
+      JobList list = session.call(JobOperations.LIST, new ListJobs(pool, null, all, null, null));
       session.answer(
-          JobText.shapes(jobs),
-          JobText.table(session, jobs),
-          all ? "no jobs yet" : "no unfinished jobs");
-    }
-
-    /// The subject of a job begins with a disk, with its pool or without.
-    private static boolean isOf(Filter filter, JobView job) {
-      String disk = job.subject().replaceFirst("[@ ].*", "");
-      return filter.matches(job.pool(), disk, disk.substring(disk.indexOf('/') + 1));
+          list, JobText.table(session, list.jobs()), all ? "no jobs yet" : "no unfinished jobs");
     }
   }
 
@@ -96,39 +87,39 @@ final class JobGroup {
 
     @Override
     void run(Session session) {
-      JobView view = session.varve().jobs().show(job);
-      session.answer(JobText.shape(view), JobText.lines(session, view));
+      Job result = session.call(JobOperations.SHOW, new JobRequest(job));
+      session.answer(result, JobText.lines(session, result));
     }
   }
 
   /// A verb on one or more jobs.
   abstract static class OnJobs extends Action {
+    private final Operation<JobRequest, JobList> operation;
+
     @Parameters(arity = "1..*", paramLabel = "JOB")
     List<String> jobs = List.of();
 
-    abstract JobView apply(Jobs engine, String job);
+    OnJobs(Operation<JobRequest, JobList> operation) {
+      this.operation = operation;
+    }
 
     @Override
     void run(Session session) {
-      answer(session, each(session, jobs, this::apply));
+      List<Job> results = new ArrayList<>();
+      jobs.forEach(job -> results.addAll(session.call(operation, new JobRequest(job)).jobs()));
+      answer(session, new JobList(results, null));
     }
   }
 
-  private static List<JobView> each(
-      Session session, List<String> jobs, BiFunction<Jobs, String, JobView> verb) {
-    List<JobView> views = new ArrayList<>();
-    for (String job : jobs) {
-      views.add(verb.apply(session.varve().jobs(), job));
-    }
-    return views;
-  }
-
-  private static void answer(Session session, List<JobView> views) {
-    session.answer(
-        JobText.shapes(views), views.stream().map(job -> JobText.line(session, job)).toList());
-    if (views.stream().anyMatch(job -> job.state() == JobState.FAILED)) {
+  private static void answer(Session session, JobList list) {
+    session.answer(list, list.jobs().stream().map(job -> JobText.line(session, job)).toList());
+    if (list.jobs().stream().anyMatch(job -> job.state() == JobState.FAILED)) {
       session.exitWith(ExitCode.ERROR);
     }
+  }
+
+  private static List<Job> unfinished(Session session, @Nullable String pool) {
+    return session.call(JobOperations.LIST, new ListJobs(pool, null, false, null, null)).jobs();
   }
 
   /// Runs jobs.
@@ -154,22 +145,17 @@ final class JobGroup {
 
     @Override
     void run(Session session) {
-      if (pool != null && !jobs.isEmpty()) {
-        throw new UsageException("--pool and JOB exclude each other", "give one of them");
+      JobList run = session.call(JobOperations.RUN_MANY, new RunJobs(jobs, pool, false));
+      if (!run.jobs().isEmpty()) {
+        answer(session, run);
+        return;
       }
-      List<JobView> views =
-          jobs.isEmpty() ? session.varve().jobs().runAll(pool) : each(session, jobs, Jobs::run);
-      if (views.isEmpty()) {
-        int later = session.varve().jobs().list(pool, false).size();
-        session.answer(
-            JobText.shapes(views),
-            later == 0
-                ? "nothing to do"
-                : "nothing to do now; %s waiting: varve job list"
-                    .formatted(Count.of(later, "job")));
-      } else {
-        answer(session, views);
-      }
+      int later = unfinished(session, pool).size();
+      session.answer(
+          run,
+          later == 0
+              ? "nothing to do"
+              : "nothing to do now; %s waiting: varve job list".formatted(Count.of(later, "job")));
     }
   }
 
@@ -200,39 +186,30 @@ final class JobGroup {
 
     @Override
     void run(Session session) {
-      List<String> awaited =
-          !jobs.isEmpty()
-              ? jobs
-              : session.varve().jobs().list(null, false).stream()
-                  .filter(job -> job.state().ready())
-                  .map(job -> job.id().toString())
-                  .toList();
-      if (!awaited.isEmpty() && !session.json()) {
-        session
-            .terminal()
-            .err()
-            .println(
-                ("waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list'"
-                        + " shows the reasons")
-                    .formatted(Count.of(awaited.size(), "job")));
+      long count =
+          jobs.isEmpty()
+              ? unfinished(session, null).stream().filter(job -> job.state().runnable()).count()
+              : jobs.size();
+      if (count > 0) {
+        session.note(
+            "waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list' shows the reasons"
+                .formatted(Count.of(count, "job")));
       }
-      List<JobView> views =
-          timeout == null
-              ? session.varve().jobs().await(awaited)
-              : session.varve().jobs().await(awaited, timeout);
-      if (views.isEmpty()) {
-        session.answer(JobText.shapes(views), "nothing to wait for");
+      JobList list =
+          session.call(JobOperations.AWAIT_MANY, new AwaitJobs(jobs, SpanConverter.text(timeout)));
+      if (list.jobs().isEmpty()) {
+        session.answer(list, "nothing to wait for");
         return;
       }
-      answer(session, views);
-      if (timeout != null && views.stream().anyMatch(job -> isLeft(job.state()))) {
+      answer(session, list);
+      if (timeout != null && list.jobs().stream().anyMatch(job -> isLeft(job.state()))) {
         session.note("varve: some jobs did not finish in time: varve job list");
         session.exitWith(ExitCode.ERROR);
       }
     }
 
     private static boolean isLeft(JobState state) {
-      return state.ready() && state != JobState.BLOCKED;
+      return state.runnable() && state != JobState.BLOCKED;
     }
   }
 
@@ -247,9 +224,8 @@ final class JobGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve job pause 3f2a91bc")
   static final class Pause extends OnJobs {
-    @Override
-    JobView apply(Jobs engine, String job) {
-      return engine.pause(job);
+    Pause() {
+      super(JobOperations.PAUSE);
     }
   }
 
@@ -262,9 +238,8 @@ final class JobGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve job resume 3f2a91bc")
   static final class Resume extends OnJobs {
-    @Override
-    JobView apply(Jobs engine, String job) {
-      return engine.resume(job);
+    Resume() {
+      super(JobOperations.RESUME);
     }
   }
 
@@ -279,9 +254,8 @@ final class JobGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve job cancel 3f2a91bc")
   static final class Cancel extends OnJobs {
-    @Override
-    JobView apply(Jobs engine, String job) {
-      return engine.cancel(job);
+    Cancel() {
+      super(JobOperations.CANCEL);
     }
   }
 
@@ -313,15 +287,9 @@ final class JobGroup {
 
     @Override
     void run(Session session) {
-      if (rate == null && window == null) {
-        throw new UsageException("nothing to set", "give --rate or --window");
-      }
-      Jobs engine = session.varve().jobs();
-      if (window != null) {
-        engine.setWindow(job, window.equals("always") ? null : JobWindow.parse(window));
-      }
-      JobView view = rate == null ? engine.show(job) : engine.limit(job, rate);
-      session.answer(JobText.shape(view), JobText.lines(session, view));
+      Job result =
+          session.call(JobOperations.SET, new SetJob(job, Objects.toString(rate, null), window));
+      session.answer(result, JobText.lines(session, result));
     }
   }
 }

@@ -1,41 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
+import io.varve.api.job.JobKind;
+import io.varve.api.job.JobOperations;
+import io.varve.api.job.JobState;
+import io.varve.api.job.RunJobs;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.JobState;
-import io.varve.engine.model.JobView;
+import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Jobs in words and as JSON.
+/// Jobs as text.
 final class JobText {
   private JobText() {}
 
-  static Shapes.Shape shape(JobView job) {
-    return Shapes.shape()
-        .with("id", job.id().toString())
-        .with("pool", job.pool())
-        .with("kind", job.kind())
-        .with("subject", job.subject())
-        .with("state", Shapes.word(job.state()))
-        .with("totalBytes", total(job))
-        .with("doneBytes", job.doneBytes())
-        .with("freedBytes", job.freedBytes())
-        .with("bytesPerSecond", job.bytesPerSecond() == 0 ? null : job.bytesPerSecond())
-        .with("window", job.window() == null ? null : job.window().toString())
-        .with("reason", job.reason())
-        .with("created", job.created().toString())
-        .with("started", job.started() == null ? null : job.started().toString())
-        .with("ended", job.ended() == null ? null : job.ended().toString());
-  }
-
-  static Shapes.Shape shapes(List<JobView> jobs) {
-    return Shapes.list("jobs", jobs.stream().map(JobText::shape).toList());
-  }
-
-  static Table table(Session session, List<JobView> jobs) {
+  static Table table(Session session, List<Job> jobs) {
     Table table =
         new Table(
                 Column.left("JOB"),
@@ -47,38 +29,38 @@ final class JobText {
                 Column.left("CREATED"),
                 Column.left("REASON"))
             .spare("CREATED", "KIND");
-    for (JobView job : jobs) {
+    for (Job job : jobs) {
       table.row(
           session.script() ? job.id() : job.shortId(),
-          job.kind(),
+          Enums.word(job.kind()),
           job.subject(),
-          Shapes.word(job.state()),
+          Enums.word(job.state()),
           session.size(job.doneBytes()),
-          size(session, total(job)),
+          size(session, job.totalBytes()),
           session.time(job.created()),
           job.reason() == null ? "-" : job.reason());
     }
     return table;
   }
 
-  static List<String> lines(Session session, JobView job) {
+  static List<String> lines(Session session, Job job) {
     Table facts = new Table(Column.left(""), Column.left(""));
     facts.row("id", job.id());
     facts.row("pool", job.pool());
-    facts.row("does", job.kind() + " of " + job.subject());
+    facts.row("does", Enums.word(job.kind()) + " of " + job.subject());
     facts.row("state", state(job));
     facts.row(
         movesNothing(job) ? "reclaimed" : "moved",
-        session.size(job.doneBytes()) + " of " + size(session, total(job)));
+        session.size(job.doneBytes()) + " of " + size(session, job.totalBytes()));
     if (job.state() == JobState.DONE) {
       facts.row("freed", session.size(job.freedBytes()));
     }
     facts.row(
         "rate",
-        job.bytesPerSecond() == 0
+        job.bytesPerSecond() == null
             ? "unlimited"
             : session.size(job.bytesPerSecond()) + " per second");
-    facts.row("window", job.window() == null ? "always" : job.window().toString());
+    facts.row("window", job.window() == null ? "always" : job.window());
     facts.row("created", session.time(job.created()));
     if (job.started() != null) {
       facts.row("started", session.time(job.started()));
@@ -92,28 +74,49 @@ final class JobText {
     return lines;
   }
 
-  /// Null until the job has looked at the layers; what it finds then may be nothing.
-  private static @Nullable Long total(JobView job) {
-    return job.totalBytes() == 0 && job.state() != JobState.DONE ? null : job.totalBytes();
-  }
-
   private static String size(Session session, @Nullable Long bytes) {
     return bytes == null ? "-" : session.size(bytes);
   }
 
   /// Its bytes are data that nothing reads.
-  private static boolean movesNothing(JobView job) {
-    return job.kind().equals("reclaim");
+  private static boolean movesNothing(Job job) {
+    return job.kind() == JobKind.RECLAIM;
   }
 
-  private static String state(JobView job) {
-    String state = Shapes.word(job.state());
+  private static String state(Job job) {
+    String state = Enums.word(job.state());
     return job.reason() == null ? state : state + ": " + job.reason();
   }
 
+  /// Lines for the jobs that another operation has queued or run.
+  static List<String> queued(Session session, List<Job> jobs) {
+    List<String> lines = new ArrayList<>();
+    jobs.forEach(job -> lines.add("  " + line(session, job)));
+    // A job that waits for the server has the fix in its reason.
+    if (jobs.stream().anyMatch(job -> job.state() == JobState.WAITING && !job.waitsForServer())) {
+      lines.add(
+          "  the next 'varve job run' retries waiting jobs; they need free space, or a VM to stop"
+              + " or take another snapshot");
+    }
+    return lines;
+  }
+
+  /// Runs the jobs that an operation has queued, unless `background` is set, and prints them. The
+  /// operation's own result is printed first, because its jobs may take long.
+  static void finish(Session session, List<Job> queued, boolean background) {
+    List<Job> jobs = queued;
+    if (!background && !queued.isEmpty()) {
+      session.terminal().flush();
+      List<String> ids = queued.stream().map(job -> job.id().toString()).toList();
+      jobs = session.call(JobOperations.RUN_MANY, new RunJobs(ids, null, true)).jobs();
+    }
+    session.also(queued(session, jobs));
+  }
+
   /// One line on what became of a job.
-  static String line(Session session, JobView job) {
-    String what = "job %s (%s of %s): ".formatted(job.shortId(), job.kind(), job.subject());
+  static String line(Session session, Job job) {
+    String what =
+        "job %s (%s of %s): ".formatted(job.shortId(), Enums.word(job.kind()), job.subject());
     return what
         + switch (job.state()) {
           case DONE ->
@@ -124,11 +127,13 @@ final class JobText {
                           session.size(job.doneBytes()),
                           SpaceText.freed(session, job.freedBytes()));
           case QUEUED, RUNNING ->
-              total(job) == null
+              job.totalBytes() == null
                   ? state(job)
                   : "%s; %s of %s moved"
                       .formatted(
-                          state(job), session.size(job.doneBytes()), size(session, total(job)));
+                          state(job),
+                          session.size(job.doneBytes()),
+                          size(session, job.totalBytes()));
           case WAITING, BLOCKED, PAUSED, FAILED, CANCELLED -> state(job);
         };
   }

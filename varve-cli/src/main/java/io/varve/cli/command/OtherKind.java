@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.dispatch.Problems;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -37,9 +37,10 @@ final class OtherKind {
   private OtherKind() {}
 
   /// The error with that command as its cure; the same error where there is none.
-  static VarveException named(Session session, CommandSpec spec, VarveException error) {
-    boolean vm = error.code() == ProblemCode.VM_NOT_FOUND;
-    if (!vm && error.code() != ProblemCode.DISK_NOT_FOUND) {
+  static RuntimeException named(Session session, CommandSpec spec, RuntimeException error) {
+    io.varve.api.Problem problem = Problems.of(error);
+    boolean vm = problem.code().equals("vm-not-found");
+    if (!vm && !problem.code().equals("disk-not-found")) {
       return error;
     }
     List<String> words =
@@ -51,11 +52,15 @@ final class OtherKind {
     if (other == null || !isThere(session, vm, name(words.getFirst()))) {
       return error;
     }
-    return new NotFoundException(
-        error.code(),
-        error.reason(),
-        "'%s' is a %s: varve %s %s"
-            .formatted(name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words)));
+    return new ApiException(
+        io.varve.api.Problem.of(
+            problem.status(),
+            problem.code(),
+            problem.detail(),
+            "'%s' is a %s: varve %s %s"
+                .formatted(
+                    name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words))),
+        error);
   }
 
   /// `vm show` takes no snapshot.

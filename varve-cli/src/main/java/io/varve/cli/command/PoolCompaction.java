@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
 import io.varve.cli.UsageException;
 import io.varve.engine.model.CompactionPlan;
 import io.varve.engine.model.CompactionPlan.DeepDisk;
@@ -8,7 +9,7 @@ import io.varve.engine.model.CompactionPlan.Step;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.model.JobView;
+import io.varve.ops.job.JobResults;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -95,16 +96,17 @@ final class PoolCompaction {
     @Override
     void run(Session session) {
       CompactionPlan plan = session.varve().pools().compact(pool, dryRun);
-      List<JobView> jobs = new ArrayList<>();
+      List<Job> jobs = new ArrayList<>();
       for (Step step : plan.steps()) {
         if (step.job() != null && !background) {
-          jobs.add(session.varve().jobs().run(step.job().toString()));
+          jobs.add(
+              JobResults.of(session.varve(), session.varve().jobs().run(step.job().toString())));
         }
       }
       session.answer(shape(plan), lines(session, plan, jobs));
     }
 
-    private List<String> lines(Session session, CompactionPlan plan, List<JobView> jobs) {
+    private List<String> lines(Session session, CompactionPlan plan, List<Job> jobs) {
       List<String> lines = new ArrayList<>();
       lines.add(
           plan.steps().isEmpty()

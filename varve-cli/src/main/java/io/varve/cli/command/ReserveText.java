@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.text.ByteSize;
 import io.varve.engine.model.StoreReserve;
+import io.varve.ops.ByteSize;
 
 /// Room that copies leave to VMs, as people write it: `10G`, `5%` or `usual`.
 final class ReserveText {

@@ -5,6 +5,7 @@ import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.Glob;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;

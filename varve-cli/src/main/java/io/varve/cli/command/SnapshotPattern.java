@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.ops.Glob;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.job.Job;
+import io.varve.api.job.JobState;
 import io.varve.cli.ExitCode;
-import io.varve.cli.text.ByteSize;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.JobState;
-import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.ops.ByteSize;
 import io.varve.ops.dispatch.Problems;
+import io.varve.ops.job.JobResults;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -66,8 +67,8 @@ final class UpkeepAction extends Action {
   @Override
   void run(Session session) throws Exception {
     session.varve().schedules().run(pool, dryRun, event -> hear(session, event));
-    List<JobView> jobs = dryRun ? List.of() : jobs(session);
-    List<JobView> broken =
+    List<Job> jobs = dryRun ? List.of() : jobs(session);
+    List<Job> broken =
         jobs.stream()
             .filter(job -> job.state() == JobState.FAILED || job.state() == JobState.BLOCKED)
             .toList();
@@ -82,7 +83,7 @@ final class UpkeepAction extends Action {
     // An HTTP client gets no exit code.
     session.answer(
         Shapes.list("events", events.stream().map(UpkeepAction::shape).toList())
-            .with("jobs", jobs.stream().map(JobText::shape).toList())
+            .with("jobs", jobs)
             .with("warnings", limits)
             .with("ok", code == ExitCode.OK)
             .with("exitCode", code),
@@ -91,21 +92,21 @@ final class UpkeepAction extends Action {
   }
 
   /// Jobs may take hours. Snapshots are taken on time meanwhile.
-  private List<JobView> jobs(Session session) throws Exception {
-    Callable<List<JobView>> work =
+  private List<Job> jobs(Session session) throws Exception {
+    Callable<List<Job>> work =
         () -> {
           attempt(
               session,
               "replication",
               () -> CopyUpkeep.run(session, pool, event -> hear(session, event)));
-          List<JobView> jobs = new ArrayList<>();
+          List<Job> jobs = new ArrayList<>();
           // Pool by pool, so that a damaged one stops no other.
           for (String each : pool == null ? pools(session) : List.of(pool)) {
             attempt(session, each, () -> jobs.addAll(runJobs(session, each)));
           }
           return jobs;
         };
-    FutureTask<List<JobView>> running = new FutureTask<>(work);
+    FutureTask<List<Job>> running = new FutureTask<>(work);
     Thread.ofPlatform().name("jobs").start(running);
     while (true) {
       try {
@@ -118,8 +119,10 @@ final class UpkeepAction extends Action {
     }
   }
 
-  private List<JobView> runJobs(Session session, String name) {
-    return session.varve().jobs().runAll(name, (what, e) -> failed(session, name, what + ": ", e));
+  private List<Job> runJobs(Session session, String name) {
+    return JobResults.of(
+        session.varve(),
+        session.varve().jobs().runAll(name, (what, e) -> failed(session, name, what + ": ", e)));
   }
 
   private static List<String> pools(Session session) {
@@ -165,7 +168,7 @@ final class UpkeepAction extends Action {
     session.terminal().flush();
   }
 
-  private String summary(List<JobView> jobs, int broken) {
+  private String summary(List<Job> jobs, int broken) {
     List<String> parts = new ArrayList<>();
     add(parts, Kind.TAKEN, "taken");
     add(parts, Kind.DELETED, "deleted");
@@ -176,7 +179,7 @@ final class UpkeepAction extends Action {
     add(parts, Kind.FAILED, "failed");
     long freed =
         events.stream().mapToLong(UpkeepEvent::freedBytes).sum()
-            + jobs.stream().mapToLong(JobView::freedBytes).sum();
+            + jobs.stream().mapToLong(Job::freedBytes).sum();
     int done = (int) jobs.stream().filter(job -> job.state() == JobState.DONE).count();
     if (done > 0) {
       parts.add(Count.of(done, "job") + " run");

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.demo;
 
-import io.varve.cli.text.ByteSize;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.ops.ByteSize;
 import java.io.IOException;
 
 /// Deletes a leaf snapshot, an inner one, one with clones, and a compute snapshot.

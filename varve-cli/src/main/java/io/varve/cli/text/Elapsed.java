@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.text;
 
+import io.varve.ops.ByteSize;
 import java.time.Duration;
 import java.util.Locale;
 

@@ -2,6 +2,7 @@
 package io.varve.cli.text;
 
 import io.varve.image.words.TerminalText;
+import io.varve.ops.ByteSize;
 import java.io.PrintStream;
 import java.time.Duration;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.text;
+package io.varve.ops;
 
 import java.math.BigDecimal;
 import java.math.RoundingMode;
@@ -89,7 +89,7 @@ public final class ByteSize {
   }
 
   /// Lists show thousands of them, so that no formatter is asked.
-  static String threeDigits(double value) {
+  public static String threeDigits(double value) {
     int scale = value >= 99.95 ? 1 : value >= 9.995 ? 10 : 100;
     long hundredths = Math.round(value * scale) * (100 / scale);
     String whole = Long.toString(hundredths / 100);

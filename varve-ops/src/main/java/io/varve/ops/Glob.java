@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.ops;
 
 import java.util.regex.Pattern;
 
 /// Patterns as a shell has them: `*` for anything, `?` for one character, `[1-5]` and `[!ab]` for
 /// one of several. No name has any of these signs.
-final class Glob {
+public final class Glob {
   private Glob() {}
 
-  static boolean isOne(String text) {
+  public static boolean isOne(String text) {
     return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;
   }
 
-  static Pattern of(String text) {
+  public static Pattern of(String text) {
     StringBuilder regex = new StringBuilder();
     for (int at = 0; at < text.length(); ) {
       int sign = text.codePointAt(at);

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A registered VM.")
+public record Vm(
+    @Doc("Its name in Varve.") String name,
+    @Doc("How it is reached, such as `libvirt:web` or `qmp:/run/web.qmp`.") String address,
+    @Doc("Its run state.") VmStatus status,
+    @Doc("The program and version that runs it, if known.") @Nullable String program,
+    @Doc("Its disks; the last known ones if it is unreachable.") List<VmDisk> disks,
+    @Doc("Its snapshots, oldest first.") List<VmSnapshot> snapshots,
+    @Doc("Disks that its snapshots and reverts leave out.") List<ExcludedDisk> excluded,
+    @Doc("Why it is unreachable, or which operation on it is unfinished.") @Nullable String problem,
+    @Doc("The fix for that problem.") @Nullable String cure) {}

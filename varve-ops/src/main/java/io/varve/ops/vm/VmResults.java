@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDisk;
+import io.varve.api.vm.VmSnapshot;
+import io.varve.api.vm.VmStatus;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.model.VmView;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Converts the engine's VMs to results.
+public final class VmResults {
+  private VmResults() {}
+
+  public static Vm of(VmView vm) {
+    return new Vm(
+        vm.name(),
+        vm.address(),
+        Enums.convert(vm.status(), VmStatus.class),
+        vm.program(),
+        vm.disks().stream()
+            .map(disk -> new VmDisk(device(disk.device()), disk.file().toString(), disk.disk()))
+            .toList(),
+        vm.snapshots().stream().map(VmResults::of).toList(),
+        excluded(vm.excluded()),
+        vm.problem(),
+        vm.cure());
+  }
+
+  public static VmSnapshot of(VmSnapshotView snapshot) {
+    return new VmSnapshot(
+        snapshot.name(),
+        snapshot.created(),
+        snapshot.asked() == null ? null : Enums.convert(snapshot.asked(), Consistency.class),
+        snapshot.reached() == null ? null : Enums.convert(snapshot.reached(), Consistency.class),
+        snapshot.memoryBytes(),
+        snapshot.files(),
+        snapshot.program(),
+        snapshot.problem(),
+        snapshot.parent(),
+        snapshot.current(),
+        snapshot.excluded(),
+        snapshot.detached());
+  }
+
+  static List<ExcludedDisk> excluded(List<io.varve.engine.model.ExcludedDisk> disks) {
+    return disks.stream()
+        .map(disk -> new ExcludedDisk(device(disk.device()), disk.source(), disk.writable()))
+        .toList();
+  }
+
+  /// The addresses of the VM's disks that are in pools.
+  public static List<String> disksInPools(VmView vm) {
+    return vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().toList();
+  }
+
+  /// The pools that have a disk of the VM.
+  public static List<String> pools(VmView vm) {
+    return disksInPools(vm).stream().map(Addresses::pool).distinct().toList();
+  }
+
+  private static @Nullable String device(String name) {
+    return name.isEmpty() ? null : name;
+  }
+}
