@@ -71,12 +71,23 @@ public final class FileStorage implements Storage {
   ///   it
   /// @throws IllegalArgumentException for READ_WRITE with a reader's lock, or a writer's without it
   public static FileStorage open(Path path, FileAccess access, LockMode lock) throws IOException {
+    return open(path, access, lock, false);
+  }
+
+  /// Opens a file for writing with a lock that conflicts with no image lock. A shared file system
+  /// that evicts a host disables its descriptors that held a lock, and may leave others writable.
+  public static FileStorage openWithMarkerLock(Path path) throws IOException {
+    return open(path, FileAccess.READ_WRITE, LockMode.NONE, true);
+  }
+
+  private static FileStorage open(Path path, FileAccess access, LockMode lock, boolean marker)
+      throws IOException {
     requireFitting(access, lock);
     try {
       // Looked at before opening: opening alone can wake the other end of a fifo or move a tape.
       FileStat stat = requireUsable(path, FileStat.of(path));
       Fd fd = Fd.open(path, 0, flags(stat, access, lock));
-      return finish(path, fd, access, lock);
+      return finish(path, fd, access, lock, marker);
     } catch (SystemCallException e) {
       if (e.errno() == Errno.EBUSY) {
         throw new ImageInUseException(
@@ -98,21 +109,24 @@ public final class FileStorage implements Storage {
       throw FileErrors.of(path.toString(), "create", e);
     }
     try {
-      return finish(path, fd, FileAccess.READ_WRITE, lock);
+      return finish(path, fd, FileAccess.READ_WRITE, lock, false);
     } catch (IOException e) {
       Files.deleteIfExists(path);
       throw e;
     }
   }
 
-  private static FileStorage finish(Path path, Fd fd, FileAccess access, LockMode lock)
-      throws IOException {
+  private static FileStorage finish(
+      Path path, Fd fd, FileAccess access, LockMode lock, boolean marker) throws IOException {
     ImageLocks locks = null;
     FileStorage storage = null;
     try {
       FileStat stat = requireUsable(path, fd.stat());
       locks = new ImageLocks(path.toString(), FileKey.of(stat), new FileLocks(fd));
       locks.acquire(lock);
+      if (marker) {
+        locks.mark();
+      }
       storage = new FileStorage(path, fd, access, FileTarget.of(fd, stat, access), locks);
       return storage;
     } catch (SystemCallException e) {
@@ -184,12 +198,6 @@ public final class FileStorage implements Storage {
   /// @throws ImageInUseException if another opener is in the way
   public void tighten(LockMode lock) throws IOException {
     locks.acquire(lock);
-  }
-
-  /// Takes a lock that conflicts with no image lock. A shared file system disables the descriptors
-  /// that held a lock when it evicts their host, and may leave the others writable.
-  public void takeMarkerLock() throws IOException {
-    locks.mark();
   }
 
   boolean readElsewhere() throws IOException {

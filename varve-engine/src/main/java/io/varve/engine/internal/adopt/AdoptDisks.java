@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
@@ -26,7 +27,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,7 +83,7 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
   protected void list(Steps steps, AdoptPlan plan) {
     PoolSite site = steps.site();
     for (AdoptedFile file : plan.files()) {
-      steps.undone("back", () -> back(site, plan, file));
+      steps.undone("back", () -> back(steps.fence(), plan, file));
     }
     List<FileStorage> held = new ArrayList<>();
     steps
@@ -108,7 +108,7 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
             "freeze",
             () -> {
               for (AdoptedFile file : plan.files()) {
-                Directories.setWritable(file.target(site), file.snapshot() == null);
+                Fence.setWritable(file.target(site), file.snapshot() == null);
               }
             })
         .commit(() -> {
@@ -140,8 +140,9 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
       steps.step(
           "move",
           () -> {
-            if (!Files.exists(file.target(site))) {
-              Files.move(file.source(), file.target(site), StandardCopyOption.ATOMIC_MOVE);
+            Path target = file.target(site);
+            if (!Files.exists(target) || Fence.isSameFile(file.source(), target)) {
+              steps.fence().replace(file.source(), target);
             }
           });
     }
@@ -168,14 +169,14 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
               "copy",
               () -> {
                 if (!Files.exists(target)) {
-                  copy(held, LayerFiles.unfinished(target), plan, number);
+                  copy(steps.fence(), held, target, plan, number);
                 }
               })
           .step(
               "publish",
               () -> {
                 if (!Files.exists(target)) {
-                  LayerFiles.finish(target);
+                  steps.fence().publish(target);
                 }
               });
     }
@@ -183,18 +184,17 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
   }
 
   /// Where blocks cannot be shared, all files that are left must have room before one is copied.
-  private void copy(List<FileStorage> held, Path unfinished, AdoptPlan plan, int number)
+  private void copy(Fence fence, List<FileStorage> held, Path target, AdoptPlan plan, int number)
       throws IOException {
     FileStorage from = held.get(number);
-    Files.deleteIfExists(unfinished);
-    try (FileStorage to = FileStorage.create(unfinished, LockMode.WRITER)) {
+    try (FileStorage to = fence.createStaged(target, LockMode.WRITER)) {
       long size = from.size();
       if (!FileCopy.reflink(from, 0, to, 0, size)) {
         long need = 0;
         for (FileStorage left : held.subList(number, held.size())) {
           need += left.allocatedBytes();
         }
-        Room.in(context, LayerFiles.folderOf(unfinished)).require("the copy", need);
+        Room.in(context, LayerFiles.folderOf(target)).require("the copy", need);
         to.truncate(size);
         FileCopy.copy(from, 0, to, 0, size);
       }
@@ -257,36 +257,35 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
     }
   }
 
-  private static void back(PoolSite site, AdoptPlan plan, AdoptedFile file) throws IOException {
+  private static void back(Fence fence, AdoptPlan plan, AdoptedFile file) throws IOException {
     if (plan.copy()) {
-      LayerFiles.undo(file.target(site));
+      LayerFiles.undo(fence, file.target(fence.site()));
     } else {
-      putBack(site, file);
+      putBack(fence, file);
     }
   }
 
-  private static void putBack(PoolSite site, AdoptedFile file) throws IOException {
+  private static void putBack(Fence fence, AdoptedFile file) throws IOException {
+    PoolSite site = fence.site();
     Path at = whereIs(site, file);
     if (at == null) {
       return;
     }
     if (isMarked(site, file)) {
       unmark(at, file);
-    } else if (file.mode().startsWith("rw")) {
+    } else if (at.equals(file.source()) && file.mode().startsWith("rw")) {
       // Nothing was done to it, and it may be another file by now.
       return;
     }
     Path to = file.source();
     if (!at.equals(to)) {
-      if (Files.exists(to)) {
+      if (Files.exists(to) && !Fence.isSameFile(at, to)) {
         // A program has put another file there since.
         to = to.resolveSibling(to.getFileName() + "." + file.layer());
       }
-      Files.move(at, to, StandardCopyOption.ATOMIC_MOVE);
-      Directories.flush(LayerFiles.folderOf(to));
-      Directories.flush(site.folder());
+      fence.move(at, to);
     }
-    Files.setPosixFilePermissions(to, PosixFilePermissions.fromString(file.mode()));
+    Fence.setMode(to, PosixFilePermissions.fromString(file.mode()));
   }
 
   private static void unmark(Path at, AdoptedFile file) throws IOException {

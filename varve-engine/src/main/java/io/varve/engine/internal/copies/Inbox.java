@@ -3,15 +3,16 @@ package io.varve.engine.internal.copies;
 
 import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Room;
-import java.io.FilterOutputStream;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
-import java.nio.channels.Channels;
+import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,12 +33,12 @@ final class Inbox {
 
   private final Context context;
   private final Path folder;
-  private final Path root;
+  private final PoolSite site;
 
   Inbox(Context context, PoolSite site) {
     this.context = context;
-    this.root = site.root();
-    this.folder = root.resolve(NotesFile.RECEIVING);
+    this.site = site;
+    this.folder = site.root().resolve(NotesFile.RECEIVING);
   }
 
   /// @param base null for a whole disk
@@ -71,21 +72,36 @@ final class Inbox {
   }
 
   /// Appends to a stream from an offset. Leaves the pool's reserve free.
-  OutputStream open(UUID snapshot, @Nullable UUID base, long from) throws IOException {
-    Files.createDirectories(folder);
-    Ownership.share(root, folder);
-    RandomAccessFile file = new RandomAccessFile(file(snapshot, base).toFile(), "rw");
-    file.setLength(from);
-    file.seek(from);
-    return new FilterOutputStream(Channels.newOutputStream(file.getChannel())) {
+  OutputStream open(Fence fence, UUID snapshot, @Nullable UUID base, long from) throws IOException {
+    Ownership.share(site.root(), Files.createDirectories(folder));
+    Path path = file(snapshot, base);
+    if (!Files.exists(path)) {
+      fence.createStaged(path, LockMode.NONE).close();
+      Ownership.share(folder, fence.staged(path));
+      fence.publish(path);
+    }
+    FileStorage file = Fence.openForWriting(path, LockMode.NONE);
+    try {
+      file.truncate(from);
+    } catch (IOException e) {
+      try (file) {
+        throw e;
+      }
+    }
+    return new OutputStream() {
       private long written;
+
+      @Override
+      public void write(int value) throws IOException {
+        write(new byte[] {(byte) value}, 0, 1);
+      }
 
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         if (written % LOOK_EACH < length) {
-          Room.in(context, root).require("the replica", length);
+          Room.in(context, site.root()).require("the replica", length);
         }
-        out.write(bytes, offset, length);
+        file.write(from + written, ByteBuffer.wrap(bytes, offset, length));
         written += length;
       }
 
@@ -100,8 +116,8 @@ final class Inbox {
     return Files.newInputStream(file(snapshot, base));
   }
 
-  void delete(UUID snapshot, @Nullable UUID base) throws IOException {
-    Files.deleteIfExists(file(snapshot, base));
+  void delete(Fence fence, UUID snapshot, @Nullable UUID base) throws IOException {
+    fence.delete(file(snapshot, base));
   }
 
   /// Deletes abandoned streams.
@@ -113,7 +129,7 @@ final class Inbox {
       for (Path file : files) {
         long age = context.now() - Files.getLastModifiedTime(file).toMillis();
         if (age > LONGEST.toMillis()) {
-          Files.deleteIfExists(file);
+          context.locks().withAnyFence(site, fence -> fence.delete(file));
         }
       }
     }

@@ -218,7 +218,7 @@ final class Receiver {
         || from > inbox.length(take.snapshot, take.base)) {
       throw Wire.unexpected(String.join(" ", line));
     }
-    try (OutputStream part = inbox.open(take.snapshot, take.base, from)) {
+    try (OutputStream part = inbox.open(lock.fence(), take.snapshot, take.base, from)) {
       wire.copyPieces(part);
     } catch (EOFException e) {
       throw e;
@@ -232,12 +232,12 @@ final class Receiver {
     answer(() -> {
       try {
         ApplyOutcome outcome = store(take);
-        inbox.delete(take.snapshot, take.base);
+        inbox.delete(lock.fence(), take.snapshot, take.base);
         wire.line("done", outcome.snapshot());
       } catch (VarveException e) {
         if (e.code() == ProblemCode.DAMAGED_STREAM || e instanceof RefusedException) {
           // A retry would not succeed with this stream.
-          inbox.delete(take.snapshot, take.base);
+          inbox.delete(lock.fence(), take.snapshot, take.base);
         }
         throw e;
       }

@@ -6,6 +6,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolFile;
@@ -93,6 +94,9 @@ public final class Doctor {
       layers = files.looked();
       if (site.virtual()) {
         around(aside);
+        if (spec.fix()) {
+          locks.tidyWorkFolders(site);
+        }
         index(files);
         LeftSnapshots.look(parts.context(), site, found);
       }
@@ -207,7 +211,7 @@ public final class Doctor {
             file,
             ours ? "it is incomplete" : "it is a chain index of layers that no longer exist",
             "delete it; chain indexes are rebuilt from the layers",
-            () -> Files.deleteIfExists(file));
+            () -> Fence.current(site).delete(file));
       }
     }
   }

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.doctor;
 
 import io.varve.engine.internal.merge.MergeCommit;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -39,8 +40,14 @@ final class HalfMerges {
     List<Path> undone = new ArrayList<>();
     for (Map.Entry<UUID, VarveIdentity> entry : byFile.entrySet()) {
       UUID top = entry.getValue().layerId();
-      if (!top.equals(entry.getKey()) && standsOn(top, entry.getKey())) {
-        Path file = site.file(PoolSite.fileName(entry.getKey()));
+      if (top.equals(entry.getKey())) {
+        continue;
+      }
+      Path file = site.file(PoolSite.fileName(entry.getKey()));
+      if (Fence.isSameFile(file, site.file(PoolSite.fileName(top)))) {
+        // It has replaced the top layer, and still has its old name too.
+        Fence.current(site).delete(file);
+      } else if (standsOn(top, entry.getKey())) {
         LayerFiles.relabel(file, top, own -> MergeCommit.beneath(own, entry.getKey()));
         undone.add(file);
       }

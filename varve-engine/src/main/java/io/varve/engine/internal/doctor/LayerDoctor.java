@@ -3,6 +3,7 @@ package io.varve.engine.internal.doctor;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
@@ -18,7 +19,6 @@ import io.varve.image.qcow2.check.CheckReport;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -184,17 +184,19 @@ final class LayerDoctor {
     }
   }
 
-  private boolean isInPlace(FoundLayer layer, Path file) {
+  private boolean isInPlace(FoundLayer layer, Path file) throws IOException {
+    String right = PoolSite.fileName(layer.id());
+    // An interrupted rename leaves a file with two names.
+    boolean secondName = site.virtual() && Fence.isSameFile(file, site.file(right));
     FoundLayer twin = found.get(layer.id());
-    if (twin != null) {
+    if (twin != null && !secondName) {
       ailments.report(Kind.COPY, file, "it has the identity of " + twin.file(), twinCure());
       return false;
     }
-    String right = PoolSite.fileName(layer.id());
     if (!site.virtual() || layer.spelled().equals(right)) {
       return true;
     }
-    if (Files.exists(site.file(right))) {
+    if (Files.exists(site.file(right)) && !secondName) {
       ailments.report(Kind.COPY, file, "it has the identity of " + site.file(right), twinCure());
       return false;
     }
@@ -202,10 +204,12 @@ final class LayerDoctor {
         Kind.WRONG_NAME,
         file,
         "its file name does not match its layer id " + layer.id(),
-        "rename it to " + right + ", which is unused",
+        secondName
+            ? "remove this second name of " + right
+            : "rename it to " + right + ", which is unused",
         () -> {
           LayerFiles.claim(file).close();
-          Directories.replace(file, site.file(right));
+          Fence.current(site).replace(file, site.file(right));
           mode(
               new FoundLayer(
                   site.file(right), right, layer.identity(), layer.size(), false, List.of()));
@@ -238,7 +242,7 @@ final class LayerDoctor {
               ? "it is an active layer without write permission"
               : "it is a frozen layer with write permission",
           active ? "give its owner write permission" : "remove the write permission",
-          () -> Directories.setWritable(layer.file(), active));
+          () -> Fence.setWritable(layer.file(), active));
     }
   }
 

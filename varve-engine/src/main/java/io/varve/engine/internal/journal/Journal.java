@@ -9,6 +9,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.OwnIntents;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -102,10 +103,21 @@ public final class Journal {
       }
       return result;
     } catch (IOException | RuntimeException e) {
+      requireLocksAfter(e);
       for (int i = 0; i < rows.size(); i++) {
         recoverAfter(e, verb, parts.get(i).site(), rows.get(i));
       }
       throw e;
+    }
+  }
+
+  /// If a lock was lost, recovery is up to its next holder, and that is the failure to report.
+  private static void requireLocksAfter(Exception failure) {
+    try {
+      Fence.confirmHeld();
+    } catch (StoreException lost) {
+      lost.addSuppressed(failure);
+      throw lost;
     }
   }
 

@@ -7,6 +7,7 @@ import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -119,6 +120,11 @@ public final class Steps {
 
   public UUID family() {
     return intent.family();
+  }
+
+  /// The fence of the family's lock, through which steps publish and delete files.
+  public Fence fence() {
+    return Fence.of(site, family());
   }
 
   /// All disks of a verb on several.
@@ -279,7 +285,7 @@ public final class Steps {
         name,
         () -> {
           if (proof.mayGo(file, layer, active)) {
-            freed += LayerFiles.delete(file);
+            freed += LayerFiles.delete(fence(), file);
           }
         });
   }
@@ -292,7 +298,7 @@ public final class Steps {
           name,
           () -> {
             if (mayGo(layer, false)) {
-              Files.deleteIfExists(file(layer));
+              fence().delete(file(layer));
             }
           });
     }
@@ -322,19 +328,25 @@ public final class Steps {
   }
 
   private void replace(Path from, Path to, UUID layer) throws IOException {
+    if (Proof.isLayer(to, layer) && LayerFiles.identity(to).equals(LayerFiles.identity(from))) {
+      // An interrupted rename has left the file with both names.
+      Directories.flush(site.folder());
+      fence().delete(from);
+      return;
+    }
     if (Proof.isLayer(to, layer)) {
-      Files.setPosixFilePermissions(from, Files.getPosixFilePermissions(to));
+      Fence.setMode(from, Files.getPosixFilePermissions(to));
     } else {
       boolean active =
           LayerFiles.identity(from)
               .filter(own -> own.role() == VarveIdentity.Role.ACTIVE)
               .isPresent();
-      Directories.setWritable(from, active);
+      Fence.setWritable(from, active);
       if (Files.exists(to)) {
         new SetAside(site).take(to);
       }
     }
-    Directories.replace(from, to);
+    fence().replace(from, to);
   }
 
   /// The side file learns of a layer that was frozen.
@@ -492,7 +504,7 @@ public final class Steps {
       context.step(verb, step.name);
     }
     if (step.apart && others != null) {
-      others.begin(step.work::run);
+      others.begin(Fence.inheriting(step.work::run)::run);
     } else {
       step.work.run();
     }

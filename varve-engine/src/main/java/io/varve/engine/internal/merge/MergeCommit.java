@@ -125,6 +125,10 @@ public final class MergeCommit extends ListedVerb<MergeCommit.Merged> {
     if (it.kept.equals(it.top) || !Files.exists(steps.file(it.kept)) || !steps.isThere(it.top)) {
       return false;
     }
+    if (steps.says(it.top, own -> own.withParent(it.parent))) {
+      // It has replaced the top layer, and still has its old name too.
+      return false;
+    }
     for (UUID layer : it.gone) {
       if (!Files.exists(steps.file(layer))) {
         return false;

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
@@ -67,7 +68,7 @@ public final class OpenChain implements FrozenSource {
             .withTop(layer -> layer.withSealKept(true))
             .withRequireWhole(true)
             .withMaxDepth(Layers.MAX_DEPTH)
-            .withWrap(wrap)
+            .withWrap(storage -> wrap.apply(Fence.confirmOpened(storage)))
             .withCacheBytes(cacheBytes())
             .withFrozenSource(this);
     try {

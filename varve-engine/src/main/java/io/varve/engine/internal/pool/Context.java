@@ -53,8 +53,10 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
     }
   }
 
-  /// Marks a step of a journaled verb.
+  /// Begins a step of an operation or a job. Confirms the locks first, because a step may act on a
+  /// VM or on files outside the pool, where no fence stops it.
   public void step(String verb, String step) {
+    Fence.confirmHeld();
     config.steps().before(verb, step);
   }
 

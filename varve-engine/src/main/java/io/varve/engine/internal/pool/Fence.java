@@ -9,6 +9,7 @@ import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -18,7 +19,11 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -44,6 +49,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// File operations are thread-safe. Only [#replace], [#move] and [#write] flush.
 public final class Fence implements AutoCloseable {
+  private static final FileAttribute<Set<PosixFilePermission>> PRIVATE =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
   private static final ThreadLocal<List<Fence>> HELD =
       ThreadLocal.withInitial(CopyOnWriteArrayList::new);
 
@@ -110,7 +117,17 @@ public final class Fence implements AutoCloseable {
     throw new IllegalStateException("family " + family + " is not locked");
   }
 
-  /// Returns the fence of this thread's innermost exclusive lock in a pool, if it has one.
+  /// Returns the fence of this thread's innermost exclusive lock in a pool.
+  ///
+  /// @throws IllegalStateException if it holds none
+  public static Fence current(PoolSite site) {
+    Fence fence = innermost(site);
+    if (fence == null) {
+      throw new IllegalStateException("pool " + site.row().name() + " is not locked");
+    }
+    return fence;
+  }
+
   static @Nullable Fence innermost(PoolSite site) {
     for (Fence fence : HELD.get().reversed()) {
       if (fence.isIn(site) && fence.scope.exclusive()) {
@@ -118,6 +135,10 @@ public final class Fence implements AutoCloseable {
       }
     }
     return null;
+  }
+
+  public PoolSite site() {
+    return site;
   }
 
   private boolean isIn(PoolSite other) {
@@ -147,10 +168,16 @@ public final class Fence implements AutoCloseable {
   }
 
   private static void confirm(List<Fence> fences) {
-    Call.requireNoLostLock();
-    fences.forEach(Fence::renew);
+    renew(fences);
     if (!fences.isEmpty()) {
       fences.getLast().observe("confirmed");
+    }
+  }
+
+  private static void renew(List<Fence> fences) {
+    Call.requireNoLostLock();
+    for (Fence fence : fences) {
+      fence.renew();
     }
   }
 
@@ -191,17 +218,28 @@ public final class Fence implements AutoCloseable {
   /// @param mode [LockMode#NONE] if another descriptor holds the image lock. This one then takes a
   ///   lock that excludes nobody
   public static FileStorage openForWriting(Path file, LockMode mode) throws IOException {
-    FileStorage storage = FileStorage.open(file, FileAccess.READ_WRITE, mode);
+    FileStorage storage =
+        mode == LockMode.NONE
+            ? FileStorage.openWithMarkerLock(file)
+            : FileStorage.open(file, FileAccess.READ_WRITE, mode);
+    return confirmOpened(storage);
+  }
+
+  /// Rule 2 for a file that the image library has just opened and locked, and has not yet written.
+  /// Closes the file if a lock was lost.
+  public static <S extends Storage> S confirmOpened(S storage) {
     try {
-      if (mode == LockMode.NONE) {
-        storage.takeMarkerLock();
+      if (!storage.readOnly()) {
+        confirmHeld();
       }
-      confirmHeld();
       return storage;
-    } catch (IOException | RuntimeException e) {
-      try (storage) {
-        throw e;
+    } catch (RuntimeException e) {
+      try {
+        storage.close();
+      } catch (IOException again) {
+        e.addSuppressed(again);
       }
+      throw e;
     }
   }
 
@@ -209,9 +247,14 @@ public final class Fence implements AutoCloseable {
   /// and not to a descriptor, so only a confirmation precedes it. A stale change loses no data: the
   /// header decides whether a layer is frozen, and `doctor` repairs the mode.
   public static void setWritable(Path file, boolean writable) throws IOException {
-    Call.requireNoLostLock();
-    HELD.get().forEach(Fence::renew);
+    renew(HELD.get());
     Directories.setWritable(file, writable);
+  }
+
+  /// Like [#setWritable], for the whole mode and without a flush.
+  public static void setMode(Path file, Set<PosixFilePermission> mode) throws IOException {
+    renew(HELD.get());
+    Files.setPosixFilePermissions(file, mode);
   }
 
   /// Returns the path at which to build a new file before [#publish] gives it its name. Nobody else
@@ -287,22 +330,46 @@ public final class Fence implements AutoCloseable {
     Directories.flush(LayerFiles.folderOf(file));
   }
 
-  /// Deletes a file or an empty folder. Returns false if it does not exist.
+  /// Creates a folder that only its owner can enter.
+  public void createPrivateFolder(Path folder) throws IOException {
+    Path staged = site.virtual() ? staged(folder) : folder;
+    fenced("create", () -> Files.createDirectory(staged, PRIVATE));
+    if (site.virtual()) {
+      publish(folder);
+    }
+  }
+
+  /// Deletes a file. Returns false if it does not exist.
   public boolean delete(Path file) throws IOException {
+    if (Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
+      throw new FileSystemException(file.toString(), null, "expected a file, found a directory");
+    }
+    Path doomed = detach(file);
+    return doomed != null && Files.deleteIfExists(doomed);
+  }
+
+  /// Deletes a folder with all its contents, if it exists.
+  public void deleteFolder(Path folder) throws IOException {
+    Path doomed = detach(folder);
+    if (doomed != null) {
+      WorkFolder.remove(doomed);
+    }
+  }
+
+  /// Moves a file or folder into the work folder. Returns its new path, or null if it is missing.
+  private @Nullable Path detach(Path file) throws IOException {
     if (!site.virtual()) {
-      return Files.deleteIfExists(file);
+      return file;
     }
     if (Files.notExists(file, LinkOption.NOFOLLOW_LINKS)) {
-      return false;
+      return null;
     }
     Path doomed = newEntry();
     try {
-      fenced("delete", () -> rename(file, doomed));
+      return fenced("delete", () -> rename(file, doomed));
     } catch (NoSuchFileException _) {
-      return false;
+      return null;
     }
-    Files.deleteIfExists(doomed);
-    return true;
   }
 
   /// Renames a file, atomically replacing any file at the target. The new name is durable on
@@ -312,17 +379,19 @@ public final class Fence implements AutoCloseable {
   /// is linked there and renamed out, and then loses its old name. A crash may leave it with both
   /// names; repeating the call then removes the old one.
   public void replace(Path from, Path to) throws IOException {
-    if (!isSameFile(from, to)) {
+    boolean linked = isSameFile(from, to);
+    if (!linked) {
       Path link = site.virtual() ? newEntry() : null;
-      // A file system without hard links cannot be shared, so a plain rename is safe there.
-      Path source = link != null && fenced("link", () -> link(from, link)) ? link : from;
-      if (source.equals(from)) {
-        confirm(held);
+      linked = link != null && fenced("link", () -> link(from, link));
+      // A file system without hard links does not qualify as a shared one.
+      Path source = link != null && linked ? link : from;
+      if (!linked) {
+        renew(held);
       }
       fenced("replace", () -> rename(source, to));
     }
     Directories.flush(LayerFiles.folderOf(to));
-    if (isSameFile(from, to)) {
+    if (linked) {
       delete(from);
     }
   }
@@ -342,7 +411,9 @@ public final class Fence implements AutoCloseable {
 
   /// Returns true if both paths exist and are hard links to one file.
   public static boolean isSameFile(Path one, Path other) throws IOException {
-    return Files.exists(one) && Files.exists(other) && Files.isSameFile(one, other);
+    return Files.isRegularFile(one, LinkOption.NOFOLLOW_LINKS)
+        && Files.isRegularFile(other, LinkOption.NOFOLLOW_LINKS)
+        && Files.isSameFile(one, other);
   }
 
   private static Path rename(Path from, Path to) throws IOException {

@@ -13,15 +13,13 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,85 +39,51 @@ public final class LayerFiles {
 
   private LayerFiles() {}
 
-  /// Makes an empty layer: under a temporary name, flushed, then under its own. The name is durable
-  /// once the folder is flushed.
-  public static void make(Path file, Qcow2CreateOptions options) throws IOException {
-    write(file, options);
-    flush(unfinished(file));
-    finish(file);
+  /// Creates an empty layer: staged, flushed, then published. Its name is durable once the folder
+  /// is flushed.
+  public static void make(Fence fence, Path file, Qcow2CreateOptions options) throws IOException {
+    make(fence, file, options, null, null);
   }
 
-  /// As [#make(Path, Qcow2CreateOptions)], for a layer that takes the place of another one: a VM
-  /// that could open that one for writing can open the new one. A program that is not root can give
-  /// a file to nobody else, and needs not: the other layer is its own.
-  public static void make(Path file, Qcow2CreateOptions options, Path replaced) throws IOException {
-    write(file, options);
-    finishInPlaceOf(file, replaced);
-  }
-
-  /// As [#make(Path, Qcow2CreateOptions, Path)], for the overlay of an offline snapshot. It gets a
-  /// copy of the dirty bitmaps that backup tools keep in its backing file.
-  public static void make(Path file, Qcow2CreateOptions options, Path replaced, Qcow2Layer backing)
+  /// Creates an empty layer that replaces a disk's active layer.
+  ///
+  /// @param replaced passes on its owner and mode, so that the same VM can open the new layer
+  /// @param backing passes on the dirty bitmaps that backup tools keep in it
+  public static void make(
+      Fence fence,
+      Path file,
+      Qcow2CreateOptions options,
+      @Nullable Path replaced,
+      @Nullable Qcow2Layer backing)
       throws IOException {
-    write(file, options);
-    if (!backing.bitmaps().list().isEmpty()) {
-      try (Qcow2Layer overlay = openForWriting(unfinished(file))) {
-        overlay.bitmaps().inherit(List.of(backing));
+    try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
+      NewLayer.of(options).write(storage, null);
+      if (backing != null && !backing.bitmaps().list().isEmpty()) {
+        try (Qcow2Layer overlay =
+            Qcow2Layer.open(ForwardingStorage.handleOn(storage), readWrite())) {
+          overlay.bitmaps().inherit(List.of(backing));
+        }
       }
+      if (replaced != null) {
+        Ownership.of(replaced).giveTo(storage.path());
+      }
+      storage.flush();
     }
-    finishInPlaceOf(file, replaced);
+    fence.publish(file);
   }
 
-  private static void finishInPlaceOf(Path file, Path replaced) throws IOException {
-    Ownership.of(replaced).giveTo(unfinished(file));
-    flush(unfinished(file));
-    finish(file);
-  }
-
-  /// First step of [#make]: all bytes of the file, not yet durable.
-  static void write(Path file, Qcow2CreateOptions options) throws IOException {
-    NewLayer.of(options).write(unfinished(file), null);
-  }
-
-  /// Second step of [#make].
-  public static void flush(Path unfinished) throws IOException {
-    try (FileStorage storage = FileStorage.open(unfinished, FileAccess.READ_WRITE, LockMode.NONE)) {
+  /// Flushes a staged file that was written without flushes.
+  public static void flush(Path staged) throws IOException {
+    try (FileStorage storage = Fence.openForWriting(staged, LockMode.NONE)) {
       storage.flush();
     }
   }
 
-  /// Third step of [#make]: the file gets its name.
-  public static void finish(Path file) throws IOException {
-    Files.move(unfinished(file), file, StandardCopyOption.ATOMIC_MOVE);
-  }
-
-  /// As [#finish], where another program may have put a file of that name there meanwhile.
-  ///
-  /// @throws FileAlreadyExistsException if so; it stays as it is
-  public static void finishAlone(Path file) throws IOException {
-    try {
-      Files.createLink(file, unfinished(file));
-      Files.delete(unfinished(file));
-    } catch (FileAlreadyExistsException e) {
-      throw e;
-    } catch (FileSystemException | UnsupportedOperationException _) {
-      // Some file systems have no links; there a moment is left in which the other file can come.
-      if (Files.exists(file)) {
-        throw new FileAlreadyExistsException(file.toString());
-      }
-      finish(file);
-    }
-  }
-
-  public static Path unfinished(Path file) {
-    return file.resolveSibling(file.getFileName() + PoolSite.UNFINISHED);
-  }
-
-  /// Forgets a layer that was not finished, whatever of it is there.
-  public static void undo(Path file) throws IOException {
-    Files.deleteIfExists(unfinished(file));
-    if (Files.exists(file)) {
-      Directories.delete(file);
+  /// Rolls back the creation of a layer, whether it is staged or published.
+  public static void undo(Fence fence, Path file) throws IOException {
+    fence.discardStaged(file);
+    if (fence.delete(file)) {
+      Directories.flush(folderOf(file));
     }
   }
 
@@ -296,7 +260,7 @@ public final class LayerFiles {
     boolean thawed = !Files.isWritable(file);
     thaw(file);
     try {
-      return FileStorage.open(file, FileAccess.READ_WRITE, lock);
+      return Fence.openForWriting(file, lock);
     } finally {
       if (thawed) {
         freeze(file);
@@ -306,8 +270,7 @@ public final class LayerFiles {
 
   /// For a verb that checks for itself which layer it has.
   public static Qcow2Layer openForWriting(Path file) throws IOException {
-    return Qcow2Layer.open(
-        FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER), readWrite());
+    return Qcow2Layer.open(Fence.openForWriting(file, LockMode.WRITER), readWrite());
   }
 
   /// Opens a layer for a merge or a compaction. These do not change the content of any disk, so
@@ -334,20 +297,20 @@ public final class LayerFiles {
 
   /// Takes the permission to write from a file.
   public static void freeze(Path file) throws IOException {
-    Directories.setWritable(file, false);
+    Fence.setWritable(file, false);
   }
 
   /// Opens a file with the lock of a writer, to prove that nobody uses it. Whether it is a healthy
   /// image does not matter.
   public static FileStorage claim(Path file) throws IOException {
     thaw(file);
-    return FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER);
+    return Fence.openForWriting(file, LockMode.WRITER);
   }
 
   /// Gives the permission to write back, where this user lacks it.
   public static void thaw(Path file) throws IOException {
     if (Files.exists(file) && !Files.isWritable(file)) {
-      Directories.setWritable(file, true);
+      Fence.setWritable(file, true);
     }
   }
 
@@ -355,7 +318,7 @@ public final class LayerFiles {
   /// 0 if it was gone already. A block device is left as it is.
   ///
   /// @throws io.varve.image.ImageInUseException if a program does
-  public static long delete(Path file) throws IOException {
+  public static long delete(Fence fence, Path file) throws IOException {
     if (!Files.exists(file)) {
       Directories.flush(folderOf(file));
       return 0;
@@ -366,7 +329,8 @@ public final class LayerFiles {
     }
     try (FileStorage claimed = claim(file)) {
       long bytes = claimed.allocatedBytes();
-      Directories.delete(file);
+      fence.delete(file);
+      Directories.flush(folderOf(file));
       return bytes;
     }
   }

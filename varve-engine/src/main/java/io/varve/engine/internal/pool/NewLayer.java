@@ -6,15 +6,11 @@ import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.format.HeaderArea;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.FileStorage;
-import io.varve.image.storage.LockMode;
 import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.Storage;
 import io.varve.image.storage.Storage.DataRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -107,28 +103,16 @@ public final class NewLayer {
     return BLOCK + tables.stream().mapToLong(piece -> piece.bytes.remaining()).sum();
   }
 
-  /// Writes a new file, in place of an unfinished one. Nothing of it is durable yet.
+  /// Writes the layer into an empty file, without a flush.
   ///
-  /// @param own null for what the options said
-  public void write(Path file, @Nullable VarveIdentity own) throws IOException {
+  /// @param own the identity, or null for that of the options
+  public void write(Storage storage, @Nullable VarveIdentity own) throws IOException {
     List<Piece> pieces = new ArrayList<>(tables.size() + 1);
     addFilled(pieces, 0, (own == null ? header : header.withIdentity(own)).encode());
     pieces.addAll(tables);
-    try (FileStorage storage = create(file)) {
-      storage.truncate(length);
-      for (Piece piece : pieces) {
-        storage.write(piece.position, piece.bytes.duplicate());
-      }
-    }
-  }
-
-  /// Nobody looks for a lock on a file that nobody knows yet.
-  private static FileStorage create(Path file) throws IOException {
-    try {
-      return FileStorage.create(file, LockMode.NONE);
-    } catch (FileAlreadyExistsException _) {
-      Files.delete(file);
-      return FileStorage.create(file, LockMode.NONE);
+    storage.truncate(length);
+    for (Piece piece : pieces) {
+      storage.write(piece.position, piece.bytes.duplicate());
     }
   }
 

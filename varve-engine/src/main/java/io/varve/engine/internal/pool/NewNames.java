@@ -2,9 +2,9 @@
 package io.varve.engine.internal.pool;
 
 import io.varve.engine.Names;
-import io.varve.engine.file.AtomicFile;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -25,13 +25,14 @@ public final class NewNames {
   private NewNames() {}
 
   /// Notes a name in place of an earlier one; durable on return.
-  public static void note(PoolSite site, UUID disk, String name) throws IOException {
+  public static void note(Fence fence, UUID disk, String name) throws IOException {
+    PoolSite site = fence.site();
     Path folder = site.root().resolve(FOLDER);
     if (!Files.isDirectory(folder)) {
-      Files.createDirectory(folder);
+      Ownership.share(site.root(), Files.createDirectories(folder));
       Directories.flush(site.root());
     }
-    AtomicFile.singleWriter(folder.resolve(disk.toString())).write(name + "\n");
+    fence.write(folder.resolve(disk.toString()), (name + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
   /// The name that is noted for a disk.
@@ -74,10 +75,10 @@ public final class NewNames {
   }
 
   /// The headers say it, or the disk is gone.
-  public static void forget(PoolSite site, UUID disk) throws IOException {
-    Path file = site.root().resolve(FOLDER).resolve(disk.toString());
-    if (site.virtual() && Files.exists(file)) {
-      AtomicFile.singleWriter(file).delete();
+  public static void forget(Fence fence, UUID disk) throws IOException {
+    Path folder = fence.site().root().resolve(FOLDER);
+    if (fence.site().virtual() && fence.delete(folder.resolve(disk.toString()))) {
+      Directories.flush(folder);
     }
   }
 }

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
-import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /// The folder of a pool where files go that nobody names. Nothing is deleted from it but by people.
 public final class SetAside {
@@ -30,8 +28,6 @@ public final class SetAside {
     for (int i = 2; Files.exists(to); i++) {
       to = folder.resolve(file.getFileName() + "-" + i);
     }
-    Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
-    Directories.flush(folder);
-    Directories.flush(LayerFiles.folderOf(file));
+    Fence.current(site).move(file, to);
   }
 }

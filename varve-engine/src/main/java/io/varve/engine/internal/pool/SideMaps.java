@@ -4,6 +4,7 @@ package io.varve.engine.internal.pool;
 import io.varve.image.chain.side.ChainLook;
 import io.varve.image.chain.side.FamilyMap;
 import io.varve.image.chain.side.FamilyMapWriter;
+import io.varve.image.chain.side.SideStores;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +66,9 @@ public final class SideMaps {
     if (!site.virtual()) {
       return;
     }
-    try (FamilyMapWriter writer = FamilyMapWriter.open(of(site, family), context::newId)) {
+    SideStores files = new FencedIndexFiles(Fence.of(site, family), folder(site));
+    FamilyMap map = new FamilyMap(files, family, site.folder());
+    try (FamilyMapWriter writer = FamilyMapWriter.open(map, context::newId)) {
       work.on(writer);
     } catch (IOException | RuntimeException _) {
       // What is noted is noted in one piece or not at all.
@@ -189,7 +192,7 @@ public final class SideMaps {
     try {
       for (Path file : LayerFiles.list(folder(site))) {
         if (!isOf(file, families)) {
-          Files.deleteIfExists(file);
+          Fence.current(site).delete(file);
         }
       }
     } catch (IOException _) {

@@ -6,10 +6,10 @@ import io.varve.image.storage.NoSpaceException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -134,7 +134,7 @@ record WorkFolder(Path path, boolean reserve) {
       return;
     }
     for (Path folder : folders) {
-      remove(folder);
+      removeOrRetire(folder);
     }
     try {
       // A holder that crashed may have borrowed the reserve.
@@ -144,47 +144,40 @@ record WorkFolder(Path path, boolean reserve) {
     }
   }
 
-  private static void remove(Path folder) throws IOException {
+  private static void removeOrRetire(Path folder) throws IOException {
+    if (!remove(folder) && !lockOf(folder).equals(REVOKED)) {
+      Path retired = folder.resolveSibling(REVOKED + "." + folder.getFileName());
+      Files.move(folder, retired, StandardCopyOption.ATOMIC_MOVE);
+    }
+  }
+
+  /// Deletes a tree without following links. Returns false if deleted files that are still open
+  /// keep a folder of it.
+  static boolean remove(Path folder) throws IOException {
     // Its holder may be running, and add an entry after the listing.
     for (int i = 0; i < MOST_ATTEMPTS; i++) {
       try {
         Files.deleteIfExists(folder);
-        return;
+        return true;
       } catch (DirectoryNotEmptyException _) {
-        if (!empty(folder) && retire(folder)) {
-          return;
+        if (!empty(folder)) {
+          return false;
         }
       }
     }
     throw new DirectoryNotEmptyException(folder.toString());
   }
 
-  /// Returns false if there was nothing to delete.
   private static boolean empty(Path folder) throws IOException {
-    List<Path> entries = list(folder);
-    for (Path entry : entries) {
-      if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)) {
-        remove(entry);
-      } else {
-        Files.deleteIfExists(entry);
+    boolean emptied = true;
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(folder)) {
+      for (Path entry : entries) {
+        emptied &= !Directories.isHiddenDeleted(entry) && remove(entry);
       }
+    } catch (NoSuchFileException _) {
+      // Its holder, or another reader that got the lock, has removed it.
     }
-    return !entries.isEmpty();
-  }
-
-  /// Takes the name from a folder that holds only deleted files that are still open.
-  private static boolean retire(Path folder) throws IOException {
-    String[] left = folder.toFile().list();
-    if (left == null || left.length == 0 || !Directories.isHiddenDeleted(Path.of(left[0]))) {
-      return false;
-    }
-    if (!lockOf(folder).equals(REVOKED)) {
-      Files.move(
-          folder,
-          folder.resolveSibling(REVOKED + "." + folder.getFileName()),
-          StandardCopyOption.ATOMIC_MOVE);
-    }
-    return true;
+    return emptied;
   }
 
   /// Removes this folder, or returns it as the reserve.
@@ -194,7 +187,7 @@ record WorkFolder(Path path, boolean reserve) {
         empty(path);
         Files.move(path, path.resolveSibling(RESERVE), StandardCopyOption.ATOMIC_MOVE);
       } else {
-        remove(path);
+        removeOrRetire(path);
       }
       if (lockOf(path).equals(LockScope.LOG.name())) {
         Files.deleteIfExists(LayerFiles.folderOf(path));

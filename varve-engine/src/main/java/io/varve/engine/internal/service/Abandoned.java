@@ -10,8 +10,11 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.image.CorruptImageException;
+import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -45,16 +48,19 @@ final class Abandoned {
     }
   }
 
-  private boolean anyChanged(List<Resolver.Found> disks) {
-    if (!disks.stream().allMatch(this::hasReadableActiveLayer)) {
-      return false;
+  /// Only proven damage excuses a disk. Any other error may be transient, and refuses the revert.
+  private boolean anyChanged(List<Resolver.Found> disks) throws IOException {
+    for (Resolver.Found disk : disks) {
+      if (!hasReadableActiveLayer(disk)) {
+        return false;
+      }
     }
     for (Resolver.Found disk : disks) {
       try {
         if (!DiskChanges.isUnchanged(parts.context(), disk)) {
           return true;
         }
-      } catch (IOException _) {
+      } catch (NoSuchFileException | CorruptImageException | WrongFormatException _) {
         // Its chain is damaged, so its state could not be restored. The caller has confirmed.
       }
     }
@@ -62,14 +68,14 @@ final class Abandoned {
   }
 
   /// A revert is the repair for a damaged active layer, which cannot be frozen as a snapshot.
-  private boolean hasReadableActiveLayer(Resolver.Found disk) {
+  private boolean hasReadableActiveLayer(Resolver.Found disk) throws IOException {
     LayerRow active = parts.context().read(tx -> tx.layer(disk.disk().activeLayer())).orElse(null);
     if (active == null) {
       return false;
     }
     try (Qcow2Layer _ = LayerFiles.openToLook(disk.site().file(active))) {
       return true;
-    } catch (IOException _) {
+    } catch (NoSuchFileException | CorruptImageException | WrongFormatException _) {
       return false;
     }
   }

@@ -243,7 +243,7 @@ final class DataImpl implements DiskData {
     return Problems.guard(() -> {
       PoolSite site = parts.resolver().pool(pool);
       site.requirePresent();
-      return new IoProbe(parts.context(), site.folder(), spec).run();
+      return new IoProbe(parts.context(), site, spec).run();
     });
   }
 }

@@ -4,6 +4,8 @@ package io.varve.engine.internal.service;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.GuestIo;
@@ -40,12 +42,14 @@ final class IoProbe {
   private static final int MOST_WRITES = 1 << 14;
 
   private final Context context;
+  private final PoolSite site;
   private final Path folder;
   private final IoProbeSpec spec;
 
-  IoProbe(Context context, Path folder, IoProbeSpec spec) {
+  IoProbe(Context context, PoolSite site, IoProbeSpec spec) {
     this.context = context;
-    this.folder = folder;
+    this.site = site;
+    this.folder = site.folder();
     this.spec = spec;
     boolean possible =
         spec.writes() > 0
@@ -70,20 +74,24 @@ final class IoProbe {
 
   List<IoProbeRow> run() throws IOException {
     List<IoProbeRow> rows = new ArrayList<>();
+    context.locks().withAnyFence(site, fence -> run(fence, rows));
+    return rows;
+  }
+
+  private void run(Fence fence, List<IoProbeRow> rows) throws IOException {
     for (SnapshotKind kind : SnapshotKind.values()) {
       for (boolean flushEach : new boolean[] {true, false}) {
         String stem = ".varve-io-" + context.newId();
-        Path base = folder.resolve(stem + "-base" + PoolSite.UNFINISHED);
-        Path overlay = folder.resolve(stem + "-top" + PoolSite.UNFINISHED);
+        Path base = folder.resolve(stem + "-base");
+        Path overlay = folder.resolve(stem + "-top");
         try {
-          rows.addAll(new Run(kind, flushEach, base, overlay).rows());
+          rows.addAll(new Run(kind, flushEach, fence.staged(base), fence.staged(overlay)).rows());
         } finally {
-          Files.deleteIfExists(overlay);
-          Files.deleteIfExists(base);
+          fence.discardStaged(overlay);
+          fence.discardStaged(base);
         }
       }
     }
-    return rows;
   }
 
   /// One disk's life.
@@ -146,7 +154,7 @@ final class IoProbe {
       return Chain.open(
           file,
           LayerFormat.QCOW2,
-          ChainOptions.readWrite(OpenGate.confinedTo(List.of(folder)))
+          ChainOptions.readWrite(OpenGate.confinedTo(List.of(LayerFiles.folderOf(file))))
               .withWrap(inner -> new CountingStorage(inner, counters)));
     }
 

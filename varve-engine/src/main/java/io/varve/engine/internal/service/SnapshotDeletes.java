@@ -8,6 +8,7 @@ import io.varve.engine.Snapshots;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.doctor.Holds;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
@@ -19,7 +20,6 @@ import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -147,7 +147,7 @@ final class SnapshotDeletes {
 
   private static boolean canPunch(Path image) {
     // A user who may not write to it cannot punch; nothing is written here.
-    try (FileStorage file = FileStorage.open(image, FileAccess.READ_WRITE, LockMode.NONE)) {
+    try (FileStorage file = Fence.openForWriting(image, LockMode.NONE)) {
       return file.capabilities().punch();
     } catch (IOException _) {
       return false;

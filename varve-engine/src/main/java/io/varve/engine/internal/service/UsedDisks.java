@@ -5,12 +5,12 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.image.ImageInUseException;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -30,7 +30,7 @@ final class UsedDisks {
     if (file == null || !Files.isRegularFile(file)) {
       return;
     }
-    try (FileStorage _ = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER)) {
+    try (FileStorage _ = Fence.openForWriting(file, LockMode.WRITER)) {
       // Nobody else writes to it.
     } catch (ImageInUseException e) {
       throw refusal(parts, found, target, e);

@@ -62,12 +62,4 @@ public record KeptState(StateRecord record, Path folder) {
     }
     return bytes;
   }
-
-  /// Deletes what is of use only while all disks of the state are there; the notes stay.
-  void deleteContents() throws IOException {
-    Files.deleteIfExists(folder.resolve(MEMORY));
-    for (VmFile file : files()) {
-      Files.deleteIfExists(file.file());
-    }
-  }
 }

@@ -2,21 +2,25 @@
 package io.varve.engine.internal.state;
 
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryNotEmptyException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
-import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -33,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 /// **Threads.** Any; one state is changed under the locks of its disks' families.
 ///
 /// @param like the folder whose owner it gets
-public record StateFolder(Path root, Path like) {
+/// @param site the pool of the first disk
+public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) {
   public static final String NAME = "states";
   private static final int MOST_COPIES = 5;
 
@@ -46,8 +51,8 @@ public record StateFolder(Path root, Path like) {
   public static StateFolder of(Context context, PoolSite site) {
     Path home = context.config().home();
     return site.virtual()
-        ? new StateFolder(site.root().resolve(NAME), site.folder())
-        : new StateFolder(home.resolve(NAME), home);
+        ? new StateFolder(site.root().resolve(NAME), site.folder(), site, context.locks())
+        : new StateFolder(home.resolve(NAME), home, site, context.locks());
   }
 
   private Path unfinished(UUID id) {
@@ -68,8 +73,7 @@ public record StateFolder(Path root, Path like) {
       Ownership.of(like).giveTo(root);
     }
     Path folder = unfinished(state.id());
-    Files.createDirectory(
-        folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    locks.withAnyFence(site, fence -> fence.createPrivateFolder(folder));
     Ownership.of(layer).giveOwnerTo(folder);
     Files.writeString(folder.resolve(KeptState.RECORD), state.encode());
     if (definition != null) {
@@ -102,7 +106,10 @@ public record StateFolder(Path root, Path like) {
   /// need not survive a power cut, and costs no flush.
   public void seal(StateRecord state) throws IOException {
     Path folder = unfinished(state.id());
-    Files.writeString(folder.resolve(KeptState.RECORD), state.encode());
+    try (FileStorage file = Fence.openForWriting(folder.resolve(KeptState.RECORD), LockMode.NONE)) {
+      file.truncate(0);
+      file.write(0, StandardCharsets.UTF_8.encode(state.encode()));
+    }
     if (new KeptState(state, folder).isPrecious()) {
       for (Path file : files(folder)) {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
@@ -120,7 +127,7 @@ public record StateFolder(Path root, Path like) {
     KeptState state = read(folder);
     if (state != null && state.record().sealed()) {
       boolean precious = state.isPrecious();
-      Files.move(folder, whole(id), StandardCopyOption.ATOMIC_MOVE);
+      Fence.renameOwnFolder(folder, whole(id));
       if (precious) {
         Directories.flush(root);
       }
@@ -132,7 +139,7 @@ public record StateFolder(Path root, Path like) {
   public void completeAfterCrash(UUID id) throws IOException {
     KeptState state = read(unfinished(id));
     if (state != null && !state.record().sealed()) {
-      state.deleteContents();
+      deleteContents(state);
       seal(state.record().sealed(Consistency.CRASH, List.of()));
     }
     complete(id);
@@ -142,19 +149,17 @@ public record StateFolder(Path root, Path like) {
   public void discard(UUID id) throws IOException {
     for (Path folder : List.of(unfinished(id), whole(id))) {
       if (Files.isDirectory(folder)) {
-        for (Path file : files(folder)) {
-          Files.deleteIfExists(file);
-        }
-        try {
-          Files.deleteIfExists(folder);
-        } catch (DirectoryNotEmptyException e) {
-          // A deleted file that is still open keeps the directory on NFS and FUSE. Without its
-          // record, the directory is no state.
-          if (!files(folder).isEmpty()) {
-            throw e;
-          }
-        }
+        locks.withAnyFence(site, fence -> fence.deleteFolder(folder));
       }
+    }
+  }
+
+  /// Deletes the memory and the VM's files, which are useless without all disks. The record stays.
+  void deleteContents(KeptState state) throws IOException {
+    List<Path> contents = new ArrayList<>(Stream.ofNullable(state.memory()).toList());
+    state.files().forEach(file -> contents.add(file.file()));
+    for (Path file : contents) {
+      locks.withAnyFence(site, fence -> fence.delete(file));
     }
   }
 

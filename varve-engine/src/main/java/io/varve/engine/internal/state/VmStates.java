@@ -33,9 +33,11 @@ public final class VmStates {
   }
 
   private List<StateFolder> folders() {
+    // All external pools share the folder in the home.
+    Set<Path> seen = new HashSet<>();
     return context.read(CatalogTx::pools).stream()
         .map(row -> StateFolder.of(context, new PoolSite(row)))
-        .distinct()
+        .filter(folder -> seen.add(folder.root()))
         .toList();
   }
 
@@ -123,7 +125,7 @@ public final class VmStates {
     if (left == 0) {
       folder.discard(state.record().id());
     } else if (left < state.record().disks().size()) {
-      state.deleteContents();
+      folder.deleteContents(state);
     }
   }
 

@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.NewLayer;
 import io.varve.engine.internal.pool.Overlays;
@@ -18,9 +19,10 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.FolderFlush;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -113,17 +115,22 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
       throws IOException {
     List<Path> files = batch.layers.stream().map(id -> site.file(PoolSite.fileName(id))).toList();
     NewLayer overlay = NewLayer.of(Overlays.on(site, info, base.file(), batch.identity(0)));
+    Fence fence = Fence.of(site, base.family());
+    List<Path> staged = new ArrayList<>();
     try (FolderFlush folder = FolderFlush.open(site.folder())) {
       for (int i = 0; i < files.size(); i++) {
         context.step(name(), "overlay");
-        overlay.write(LayerFiles.unfinished(files.get(i)), batch.identity(i));
+        try (FileStorage storage = fence.createStaged(files.get(i), LockMode.NONE)) {
+          overlay.write(storage, batch.identity(i));
+          staged.add(storage.path());
+        }
         long each = overlay.bytes();
         context.config().progress().progress("clone", (i + 1) * each, files.size() * each);
       }
-      folder.files(files.stream().map(LayerFiles::unfinished).toList());
+      folder.files(staged);
       context.step(name(), "publish");
       for (Path file : files) {
-        LayerFiles.finish(file);
+        fence.publish(file);
       }
       folder.names();
     }
@@ -166,11 +173,11 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     // Used ones were made whole once: this catalog was restored from a copy of that moment.
     boolean made = steps.crashed() && there.equals(batch.layers) || !used.isEmpty();
     steps
-        .undone(null, () -> remove(site, batch.layers))
+        .undone(null, () -> remove(steps.fence(), batch.layers))
         .decided(() -> made && !active.isEmpty())
         .unlessTaken()
         .commit(tx -> commit(tx, site, batch.only(active)))
-        .step(null, () -> remove(site, batch.layers));
+        .step(null, () -> remove(steps.fence(), batch.layers));
   }
 
   private interface Which {
@@ -188,13 +195,14 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
   }
 
   /// Removes what became no disk.
-  private void remove(PoolSite site, List<UUID> layers) throws IOException {
+  private void remove(Fence fence, List<UUID> layers) throws IOException {
+    PoolSite site = fence.site();
     try (FolderFlush folder = FolderFlush.open(site.folder())) {
       for (UUID layer : layers) {
         Path file = site.file(PoolSite.fileName(layer));
-        Files.deleteIfExists(LayerFiles.unfinished(file));
+        fence.discardStaged(file);
         if (context.read(tx -> tx.layer(layer)).isEmpty() && !LayerUse.of(site, layer)) {
-          Files.deleteIfExists(file);
+          fence.delete(file);
         }
       }
       folder.names();

@@ -7,6 +7,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Served;
@@ -22,7 +23,6 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -209,7 +209,7 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
 
   /// Counts the clusters of an image anew after a crash.
   static void repair(Path file) throws IOException {
-    try (FileStorage storage = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER)) {
+    try (FileStorage storage = Fence.openForWriting(file, LockMode.WRITER)) {
       Qcow2Check.repair(storage, RepairMode.ALL, CheckProgress.NONE);
     }
   }

@@ -197,7 +197,7 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
     unlink(steps, fate, row -> !row.id().equals(disk.activeLayer()));
     List<UUID> gone = fate.doomed.stream().map(LayerRow::id).toList();
     steps
-        .step(null, () -> NewNames.forget(steps.site(), it.disk))
+        .step(null, () -> NewNames.forget(steps.fence(), it.disk))
         .commit(tx -> commit(tx, it.disk, fate))
         .lost(gone);
   }

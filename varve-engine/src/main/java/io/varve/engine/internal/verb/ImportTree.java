@@ -78,11 +78,7 @@ public final class ImportTree extends ListedVerb<ImportTree.Imported> {
         it,
         steps -> {
           for (State state : states) {
-            steps.step(
-                "fill",
-                () ->
-                    copied[0] +=
-                        fill(steps.file(state.layer()), state, options(plan, shape, state)));
+            steps.step("fill", () -> copied[0] += fill(steps, state, options(plan, shape, state)));
           }
           steps.step("publish", () -> publish(steps, states));
         });
@@ -102,7 +98,7 @@ public final class ImportTree extends ListedVerb<ImportTree.Imported> {
                 && (Files.exists(steps.file(active))
                     || LayerUse.ofDisks(context, steps.site(), it.layers, List.of(it.disk))));
     for (UUID layer : it.layers) {
-      steps.undone(null, () -> LayerFiles.undo(steps.file(layer)));
+      steps.undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(layer)));
     }
     steps.commit(() -> {
       Published made = Published.of(steps.site(), it.layers);
@@ -126,7 +122,7 @@ public final class ImportTree extends ListedVerb<ImportTree.Imported> {
   private static void publish(Steps steps, List<State> states) throws IOException {
     for (State state : states) {
       Path file = steps.file(state.layer());
-      LayerFiles.finish(file);
+      steps.fence().publish(file);
       if (!state.active()) {
         LayerFiles.freeze(file);
       }
@@ -150,10 +146,9 @@ public final class ImportTree extends ListedVerb<ImportTree.Imported> {
   }
 
   /// Returns the bytes that were copied.
-  private long fill(Path target, State state, Qcow2CreateOptions options) throws IOException {
-    Path unfinished = LayerFiles.unfinished(target);
-    Files.deleteIfExists(unfinished);
-    try (FileStorage file = FileStorage.create(unfinished, LockMode.WRITER)) {
+  private long fill(Steps steps, State state, Qcow2CreateOptions options) throws IOException {
+    try (FileStorage file =
+        steps.fence().createStaged(steps.file(state.layer()), LockMode.WRITER)) {
       Qcow2Create.create(file, options);
       try (Qcow2Layer layer = MakeDisk.openIn(file)) {
         State parent = state.parent();

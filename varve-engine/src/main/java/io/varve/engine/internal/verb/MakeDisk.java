@@ -9,6 +9,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.image.qcow2.Qcow2Create;
@@ -16,7 +17,6 @@ import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.LockMode;
@@ -59,6 +59,10 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
       PoolSite site, String name, UUID disk, UUID layer, String file, boolean inPlace) {
     Path path() {
       return site.file(file);
+    }
+
+    private Fence fence() {
+      return Fence.of(site, family());
     }
 
     /// The family of the new disk, by which it is locked while it is made. It goes by its lowest
@@ -173,7 +177,7 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
 
   private static void publish(Plan plan) throws IOException {
     try {
-      LayerFiles.finishAlone(plan.path());
+      plan.fence().publishNew(plan.path());
     } catch (FileAlreadyExistsException e) {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
@@ -189,11 +193,9 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
 
   private static FileStorage open(Plan plan) throws IOException {
     if (plan.inPlace) {
-      return FileStorage.open(plan.path(), FileAccess.READ_WRITE, LockMode.WRITER);
+      return Fence.openForWriting(plan.path(), LockMode.WRITER);
     }
-    Path unfinished = LayerFiles.unfinished(plan.path());
-    Files.deleteIfExists(unfinished);
-    return FileStorage.create(unfinished, LockMode.WRITER);
+    return plan.fence().createStaged(plan.path(), LockMode.WRITER);
   }
 
   @Override
@@ -201,7 +203,7 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
     Path file = steps.site().file(it.file);
     UUID pool = steps.site().row().id();
     steps
-        .undone(null, () -> remove(file, it))
+        .undone(null, () -> remove(steps.fence(), file, it))
         .decided(() -> steps.crashed() && RegisterImage.isMarked(file, it.layer))
         .unlessTaken()
         .commit(() -> {
@@ -212,19 +214,19 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
         });
     if (steps.recovering()) {
       // A second name of the same file, for a moment.
-      steps.step(null, () -> Files.deleteIfExists(LayerFiles.unfinished(file)));
+      steps.step(null, () -> steps.fence().discardStaged(file));
     }
   }
 
   /// Another program's file stays.
-  private static void remove(Path file, Made it) throws IOException {
+  private static void remove(Fence fence, Path file, Made it) throws IOException {
     if (it.inPlace) {
       return;
     }
     if (RegisterImage.isMarked(file, it.layer)) {
-      LayerFiles.undo(file);
+      LayerFiles.undo(fence, file);
     } else {
-      Files.deleteIfExists(LayerFiles.unfinished(file));
+      fence.discardStaged(file);
     }
   }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,6 +44,6 @@ final class OldLayer {
       return;
     }
     LayerFiles.relabel(file, layer, VarveIdentity::asActive);
-    Directories.setWritable(file, true);
+    Fence.setWritable(file, true);
   }
 }

@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
@@ -79,6 +80,15 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
       return base == null;
     }
 
+    /// The id that the operation locks until its last step.
+    private UUID family() {
+      return newDisk() ? disk.id() : layer;
+    }
+
+    private Fence fence() {
+      return Fence.of(site, family());
+    }
+
     Path file() {
       return site.file(PoolSite.fileName(layer));
     }
@@ -103,7 +113,7 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
   /// @param check throws if the result must not count
   public void receive(Plan plan, Sources.@Nullable Opened base, Content content, Check check)
       throws IOException {
-    UUID family = plan.newDisk() ? plan.disk.id() : plan.layer;
+    UUID family = plan.family();
     UUID active = plan.newDisk() ? plan.disk.activeLayer() : null;
     Received it = new Received(plan.disk.id(), plan.layer, active, context.now());
     verbs.inPool(
@@ -153,7 +163,7 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
   }
 
   private static void publish(Plan plan) throws IOException {
-    LayerFiles.finish(plan.file());
+    plan.fence().publish(plan.file());
     LayerFiles.freeze(plan.file());
     Directories.flush(plan.site.folder());
   }
@@ -165,9 +175,9 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
         .decided(() -> steps.crashed() && Published.isWhole(steps, it.layers(), this::isKnown))
         .unlessTaken()
         .unlessUsed(() -> isUsed(steps, it))
-        .undone(null, () -> LayerFiles.undo(steps.file(it.layer)));
+        .undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.layer)));
     if (active != null) {
-      steps.undone(null, () -> LayerFiles.undo(steps.file(active)));
+      steps.undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(active)));
     }
     if (steps.recovering()) {
       note(steps, it, _ -> {});
@@ -199,9 +209,7 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
     if (parent != null) {
       options = options.withBacking(Overlays.reference(parent.file()));
     }
-    Path unfinished = LayerFiles.unfinished(plan.file());
-    Files.deleteIfExists(unfinished);
-    try (FileStorage file = FileStorage.create(unfinished, LockMode.WRITER)) {
+    try (FileStorage file = plan.fence().createStaged(plan.file(), LockMode.WRITER)) {
       // Thrown away if it is cut short; flushed as a whole before it gets its name.
       file.ignoreFlushes();
       Qcow2Create.create(file, options);
@@ -215,15 +223,16 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
         content.fill(Chain.of(layers));
       }
     }
-    LayerFiles.flush(unfinished);
+    LayerFiles.flush(plan.fence().staged(plan.file()));
   }
 
   private static void overlay(Plan plan, long when) throws IOException {
     DiskRow disk = plan.disk;
     UUID active = disk.activeLayer();
     VarveIdentity own = VarveIdentity.active(active, plan.layer, disk.id(), disk.name(), when + 1);
-    try (Qcow2Layer layer = LayerFiles.openToLook(LayerFiles.unfinished(plan.file()))) {
+    try (Qcow2Layer layer = LayerFiles.openToLook(plan.fence().staged(plan.file()))) {
       LayerFiles.make(
+          plan.fence(),
           plan.site.file(PoolSite.fileName(active)),
           Overlays.on(plan.site, layer.info(), PoolSite.fileName(plan.layer), own));
     }

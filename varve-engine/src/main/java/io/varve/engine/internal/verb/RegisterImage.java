@@ -9,13 +9,13 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -101,7 +101,7 @@ public final class RegisterImage extends ListedVerb<RegisterImage.Registered> {
   }
 
   private static void mark(Path file, Registered it) throws IOException {
-    FileStorage storage = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER);
+    FileStorage storage = Fence.openForWriting(file, LockMode.WRITER);
     try (Qcow2Layer layer = Qcow2Layer.open(storage, Qcow2Options.readWrite())) {
       layer.setIdentity(VarveIdentity.active(it.layer, null, it.disk, it.name, it.when));
     }

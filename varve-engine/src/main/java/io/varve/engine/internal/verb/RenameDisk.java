@@ -7,6 +7,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolSite;
@@ -63,24 +64,25 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
             null,
             () -> {
               if (happened(site, it.disk, it.name)) {
-                tell(site, it.disk, it.old);
+                tell(steps.fence(), it.disk, it.old);
               }
             })
         .decided(() -> happened(site, it.disk, it.name))
         .unlessTaken()
-        .step(null, () -> tell(site, it.disk, it.name))
+        .step(null, () -> tell(steps.fence(), it.disk, it.name))
         .commit(tx -> tx.update(Layers.requireDisk(tx, it.disk).withName(it.name)));
   }
 
   /// Makes a name that of the disk, in files.
-  private void tell(PoolSite site, UUID disk, String name) throws IOException {
+  private void tell(Fence fence, UUID disk, String name) throws IOException {
+    PoolSite site = fence.site();
     context.step(name(), "note");
     if (site.virtual()) {
-      NewNames.note(site, disk, name);
+      NewNames.note(fence, disk, name);
     }
     if (mark(site, disk, name, MOST_AT_ONCE)) {
       context.step(name(), "settle");
-      NewNames.forget(site, disk);
+      NewNames.forget(fence, disk);
     }
   }
 
@@ -156,7 +158,7 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
       Optional<DiskRow> disk = context.read(tx -> tx.disk(note.getKey()));
       boolean meant = disk.isPresent() && (family == null || disk.get().family().equals(family));
       if (meant && mark(site, note.getKey(), note.getValue(), Integer.MAX_VALUE)) {
-        NewNames.forget(site, note.getKey());
+        NewNames.forget(Fence.of(site, disk.get().family()), note.getKey());
       }
     }
   }

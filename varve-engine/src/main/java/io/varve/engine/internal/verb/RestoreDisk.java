@@ -8,11 +8,11 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
@@ -52,7 +52,7 @@ public final class RestoreDisk extends ListedVerb<RestoreDisk.Restored> {
     steps
         .decided(() -> steps.says(it.active, active))
         .relabel("restore", it.active, active)
-        .step(null, () -> Directories.setWritable(steps.file(it.active), true))
+        .step(null, () -> Fence.setWritable(steps.file(it.active), true))
         .relabel("mark", it.snapshots, VarveIdentity::undeleted, UnaryOperator.identity())
         .commit(() -> {
           NewImage image = NewImage.of(steps.file(it.active));

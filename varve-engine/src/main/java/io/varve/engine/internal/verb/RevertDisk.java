@@ -12,6 +12,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
@@ -214,11 +215,8 @@ public final class RevertDisk extends ListedVerb<RevertDisk.Reverted> {
       LayerFiles.requireLayer(base, target.id());
       Qcow2CreateOptions options = Overlays.on(site, base.info(), target.file(), own);
       Path replaced = it.old == null ? file : site.file(PoolSite.fileName(it.old));
-      if (Files.exists(replaced)) {
-        LayerFiles.make(file, options, replaced);
-      } else {
-        LayerFiles.make(file, options);
-      }
+      Fence fence = Fence.of(site, disk.family());
+      LayerFiles.make(fence, file, options, Files.exists(replaced) ? replaced : null, null);
     }
     return file;
   }
@@ -282,7 +280,7 @@ public final class RevertDisk extends ListedVerb<RevertDisk.Reverted> {
   protected void list(Steps steps, Reverted it) {
     steps
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
-        .undone(null, () -> LayerFiles.undo(steps.file(it.next)))
+        .undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
         .undone(null, () -> leaveFiles(steps))
         .undone(
             null,

@@ -177,7 +177,7 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
             "undo",
             () -> {
               LiveSwitch.requireLeft(next);
-              LayerFiles.undo(next);
+              LayerFiles.undo(steps.fence(), next);
             })
         .undone(null, () -> group.letGo(runners, next, false))
         .decided(() ->

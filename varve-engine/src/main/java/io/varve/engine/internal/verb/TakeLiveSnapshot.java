@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Freezing;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -263,7 +264,11 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
 
   /// Those of a folder share its flush, and the store writes them side by side.
   private static void overlays(List<Ready> ready, List<Taken> all) throws IOException {
-    Together.each(places(ready), i -> overlay(ready.get(i), all.get(i)));
+    List<Fence.Action> overlays =
+        places(ready).stream()
+            .map(i -> Fence.inheriting(() -> overlay(ready.get(i), all.get(i))))
+            .toList();
+    Together.each(overlays, Fence.Action::run);
     LiveDisk.flushFolders(ready.stream().map(Ready::disk).toList());
   }
 
@@ -271,7 +276,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     Path file = it.site().file(PoolSite.fileName(it.next));
     Qcow2CreateOptions options =
         TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.atRest());
-    LayerFiles.make(file, options.withTables(it.tables), it.site().file(it.active));
+    Fence fence = Fence.of(it.site(), it.active.family());
+    LayerFiles.make(fence, file, options.withTables(it.tables), it.site().file(it.active), null);
     it.standing.require();
   }
 
@@ -309,7 +315,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
             "undo",
             () -> {
               LiveSwitch.requireLeft(next);
-              LayerFiles.undo(next);
+              LayerFiles.undo(steps.fence(), next);
             })
         .undone(null, () -> group.letGo(runners, next, thaw))
         .decided(

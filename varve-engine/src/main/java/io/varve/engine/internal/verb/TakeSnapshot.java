@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
@@ -177,7 +178,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   protected void list(Steps steps, Taken it) {
     steps
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
-        .undone("undo", () -> LayerFiles.undo(steps.file(it.next)))
+        .undone("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
         .undone("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
         .decided(() -> it.group == null ? isTaken(steps, it) : areTaken(steps));
     if (steps.recovering()) {
@@ -258,7 +259,8 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       throws IOException {
     Path file = site.file(PoolSite.fileName(it.next));
     Path replaced = site.file(PoolSite.fileName(it.layer));
-    LayerFiles.make(file, overlay(site, old.info(), disk, it), replaced, old);
+    Fence fence = Fence.of(site, disk.family());
+    LayerFiles.make(fence, file, overlay(site, old.info(), disk, it), replaced, old);
   }
 
   /// What the next layer begins with.

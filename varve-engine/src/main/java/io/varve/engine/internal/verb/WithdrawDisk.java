@@ -87,7 +87,7 @@ public final class WithdrawDisk extends ListedVerb<WithdrawDisk.Withdrawn> {
         .relabelFree(
             "mark", it.snapshots, RetireLayer.gone(it.until, it.when), VarveIdentity::undeleted)
         .relabel("withdraw", it.active, it::of)
-        .step(null, () -> NewNames.forget(steps.site(), it.disk))
+        .step(null, () -> NewNames.forget(steps.fence(), it.disk))
         .commit(tx -> commit(tx, it));
   }
 

@@ -9,15 +9,11 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.MemoryStorage;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
-import org.junit.jupiter.api.io.TempDir;
 
 class NewLayerTest {
-  @TempDir Path folder;
 
   @SeededTest(1)
   void anOverlayHasNothingOfThoseBeforeIt(RandomGenerator random) throws IOException {
@@ -34,9 +30,9 @@ class NewLayerTest {
       MemoryStorage expected = new MemoryStorage("expected");
       Qcow2Create.create(expected, options);
 
-      NewLayer.of(options).write(folder.resolve("made"), null);
-
-      assertThat(Files.readAllBytes(folder.resolve("made"))).isEqualTo(expected.toByteArray());
+      MemoryStorage made = new MemoryStorage("made");
+      NewLayer.of(options).write(made, null);
+      assertThat(made.toByteArray()).isEqualTo(expected.toByteArray());
     }
   }
 }

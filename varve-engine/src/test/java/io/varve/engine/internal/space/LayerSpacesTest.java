@@ -4,9 +4,9 @@ package io.varve.engine.internal.space;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.TestPools;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
-import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,7 +26,7 @@ final class LayerSpacesTest {
   @BeforeEach
   void makeALayer() throws IOException {
     file = folder.resolve("layer.qcow2");
-    LayerFiles.make(file, Qcow2CreateOptions.ofSize(1 << 20));
+    TestPools.createImage(file, 1 << 20);
   }
 
   @Test

@@ -4,11 +4,11 @@ package io.varve.engine.internal.space;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.internal.space.LayerSpaces.Kept;
 import io.varve.engine.internal.space.LayerSpaces.LayerSpace;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
-import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -39,7 +39,7 @@ final class StoredLooksTest {
     layers = Files.createDirectories(root.resolve("layers"));
     for (int i = 0; i < COUNT; i++) {
       files.add(layers.resolve(i + ".qcow2"));
-      LayerFiles.make(files.getLast(), Qcow2CreateOptions.ofSize(1 << 20));
+      TestPools.createImage(files.getLast(), 1 << 20);
     }
   }
 

@@ -3,6 +3,7 @@ package io.varve.engine.internal.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.Consistency;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,7 +29,9 @@ class StateFolderTest {
 
   @Test
   void theNotesOnAStateAreReadOnceAndForgottenWithIt() throws IOException {
-    StateFolder states = new StateFolder(folder.resolve("states"), folder);
+    StateFolder states =
+        new StateFolder(
+            folder.resolve("states"), folder, TestPools.site(folder), TestPools.locks(folder));
     StateRecord second = make(states, 2);
     StateRecord first = make(states, 1);
     assertThat(states.all()).extracting(each -> each.record().name()).containsExactly("s1", "s2");

@@ -30,7 +30,8 @@ public final class FamilyMap implements FrozenSource {
     this(new FolderStores(folder), family, layers);
   }
 
-  FamilyMap(SideStores stores, UUID family, Path layers) {
+  /// For a writer that controls how the files are changed.
+  public FamilyMap(SideStores stores, UUID family, Path layers) {
     this.stores = stores;
     this.family = family;
     this.layers = layers;

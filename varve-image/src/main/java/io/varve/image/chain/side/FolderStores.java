@@ -54,8 +54,7 @@ record FolderStores(Path folder) implements SideStores {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, family + "*")) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
-        boolean ours = name.endsWith(".map") || name.endsWith(".new") || name.endsWith(".pages");
-        if (ours && !name.equals(records) && !name.equals(pages)) {
+        if (SideStores.isObsolete(name, family, records, pages)) {
           Files.deleteIfExists(file);
         }
       }

@@ -5,8 +5,8 @@ import io.varve.image.storage.Storage;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// Where side files lie: a folder, or memory in tests.
-interface SideStores {
+/// Where the files of a chain index are stored, and how they are changed.
+public interface SideStores {
   /// The file of that name, or null if there is none.
   @Nullable Storage open(String name, boolean write) throws IOException;
 
@@ -19,4 +19,10 @@ interface SideStores {
 
   /// Deletes what an interrupted writer left of a family, apart from these two files.
   void sweep(String family, String records, String pages) throws IOException;
+
+  /// Returns true if [#sweep] deletes the file of that name.
+  static boolean isObsolete(String name, String family, String records, String pages) {
+    boolean ours = name.endsWith(".map") || name.endsWith(".new") || name.endsWith(".pages");
+    return ours && name.startsWith(family) && !name.equals(records) && !name.equals(pages);
+  }
 }

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.pool;
+
+import io.varve.engine.EngineConfig;
+import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.QuorumProfile;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.UUID;
+
+/// The parts of a pool, for tests that need no engine.
+public final class TestPools {
+  private TestPools() {}
+
+  public static PoolSite site(Path root) {
+    return new PoolSite(
+        new PoolRow(
+            new UUID(0, 1), "p", root.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
+  }
+
+  public static PoolLocks locks(Path home) {
+    return new PoolLocks(EngineConfig.of(home, new MemoryCatalog()));
+  }
+
+  public static void createImage(Path file, long size) throws IOException {
+    try (FileStorage storage = FileStorage.create(file, LockMode.NONE)) {
+      NewLayer.of(Qcow2CreateOptions.ofSize(size)).write(storage, null);
+    }
+  }
+}
