@@ -2,6 +2,7 @@
 package io.varve.image.storage;
 
 import io.varve.ffi.FileLocks;
+import io.varve.ffi.SystemCallException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -94,13 +95,20 @@ final class OwnReaders {
     if (others.isEmpty()) {
       return false;
     }
+    List<FileLocks> unlocked = new ArrayList<>();
     try {
       for (FileLocks other : others) {
-        other.unlock(BYTE, 1);
+        try {
+          other.unlock(BYTE, 1);
+          unlocked.add(other);
+        } catch (SystemCallException _) {
+          // A shared file system has revoked its locks. If it still holds one, that counts as a
+          // reader.
+        }
       }
       return !locks.heldElsewhere(BYTE, 1);
     } finally {
-      takeBack(others);
+      takeBack(unlocked);
     }
   }
 

@@ -59,6 +59,11 @@ public final class JobRunner {
     kinds.put(kind.name(), kind);
   }
 
+  /// The names of all kinds of job.
+  public Set<String> registered() {
+    return Set.copyOf(kinds.keySet());
+  }
+
   /// Runs one job, if nobody else does.
   ///
   /// @param atAnyTime also outside of its window

@@ -41,6 +41,11 @@ public final class Journal {
     verbs.put(verb.name(), verb);
   }
 
+  /// The names of all operations that it can recover.
+  public Set<String> registered() {
+    return Set.copyOf(verbs.keySet());
+  }
+
   private void note(Part part, JournaledVerb verb, IntentRow row) throws IOException {
     if (part.site().virtual() && verb.reachesOut()) {
       own.note(row.id(), row.args());

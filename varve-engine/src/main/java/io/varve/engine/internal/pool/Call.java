@@ -58,7 +58,20 @@ public final class Call {
 
   /// Runs a call; one within another is part of that.
   static <T> T run(Problems.Body<T> body) throws IOException {
-    return NOW.isBound() ? body.run() : ScopedValue.where(NOW, now()).call(body::run);
+    return NOW.isBound() ? body.run() : ScopedValue.where(NOW, now()).call(() -> outermost(body));
+  }
+
+  /// A lost lock shows as any kind of I/O error, so it takes the place of the failure.
+  private static <T> T outermost(Problems.Body<T> body) throws IOException {
+    try {
+      return body.run();
+    } catch (IOException | RuntimeException e) {
+      VarveException lost = NOW.get().lostLock.get();
+      if (lost == null) {
+        throw e;
+      }
+      throw new StoreException(lost.code(), lost.reason(), lost.cure(), e);
+    }
   }
 
   /// Runs a part of a call that may come across what others have begun.

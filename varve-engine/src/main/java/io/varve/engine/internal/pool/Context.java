@@ -24,6 +24,7 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   public void write(Consumer<CatalogTx> work) {
     rows.change(tx -> {
       work.accept(tx);
+      Fence.confirmExternal();
       return Boolean.TRUE;
     });
   }

@@ -167,6 +167,11 @@ public final class Fence implements AutoCloseable {
     confirm(HELD.get());
   }
 
+  /// Rule 2 for a transaction on the catalog, which has the rows of external storage.
+  static void confirmExternal() {
+    renew(HELD.get().stream().filter(fence -> !fence.site.virtual()).toList());
+  }
+
   private static void confirm(List<Fence> fences) {
     renew(fences);
     if (!fences.isEmpty()) {
@@ -471,10 +476,17 @@ public final class Fence implements AutoCloseable {
     }
   }
 
-  /// Removes the work folder, with any staged files that were not published.
+  /// Removes the work folder, with any staged files that were not published. If the lock was lost,
+  /// the rest of the engine call takes no other, and reports the loss as the cause of its failure.
   @Override
   public synchronized void close() {
-    held.remove(this);
+    if (held.remove(this) && !scope.equals(LockScope.LOG)) {
+      try {
+        renew();
+      } catch (StoreException _) {
+        // It is recorded in the call. What was committed before the loss stands.
+      }
+    }
     if (work != null) {
       work.release();
       work = null;
