@@ -261,8 +261,7 @@ class LayeringTest {
             .that(are(module))
             .and()
             .haveNameNotMatching(
-                ".*\\.(AtomicFile|AdoptDisks|ImageFiles|LayerDoctor|LayerFiles"
-                    + "|ReturnFiles|SetAside|StateFolder|Steps)(\\$.*)?")
+                ".*\\.(AtomicFile|Fence|WorkFolder|ImageFiles|ReturnFiles)(\\$.*)?")
             .should()
             .accessTargetWhere(
                 isCallTo(Files.class, "move").or(isCallTo(Directories.class, "replace"))));

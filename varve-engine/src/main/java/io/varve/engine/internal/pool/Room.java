@@ -103,6 +103,9 @@ public record Room(Path folder, long free, long kept) {
 
   private static @Nullable Path rootOf(Path folder) {
     Path root = PoolFile.isIn(folder) ? folder : folder.getParent();
+    if (root != null && root.endsWith(PoolSite.WORK) && !PoolFile.isIn(root)) {
+      root = root.getParent();
+    }
     return root != null && PoolFile.isIn(root) ? root : null;
   }
 
