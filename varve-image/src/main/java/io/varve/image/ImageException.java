@@ -14,6 +14,7 @@ public sealed class ImageException extends IOException
         BackingChainException,
         BitmapException,
         EncryptionException,
+        UnreplayedWritesException,
         ReadOnlyImageException {
   private static final long serialVersionUID = 1L;
 

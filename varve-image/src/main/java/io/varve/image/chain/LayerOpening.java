@@ -6,6 +6,7 @@ import io.varve.image.BackingReference;
 import io.varve.image.Layer;
 import io.varve.image.LayerFormat;
 import io.varve.image.ReadOnlyImageException;
+import io.varve.image.UnreplayedWritesException;
 import io.varve.image.WritableLayer;
 import io.varve.image.WrongFormatException;
 import io.varve.image.foreign.ForeignFormats;
@@ -194,7 +195,14 @@ final class LayerOpening {
       return RawLayer.open(storage, top && options.writable());
     }
     if (format == LayerFormat.QCOW2) {
-      return Qcow2Layer.open(storage, qcow2Options(path, top));
+      Qcow2Layer layer = Qcow2Layer.open(storage, qcow2Options(path, top));
+      if (!top && options.writable() && layer.redoStatus().replayed() > 0) {
+        // No flush of this chain would make those writes durable.
+        layer.close();
+        throw new UnreplayedWritesException(
+            path + " is a backing file with unflushed writes. Open it for writing to replay them");
+      }
+      return layer;
     }
     return ForeignFormats.open(format, storage, name -> openExtent(path, name));
   }

@@ -41,6 +41,7 @@ final class GuestChanges {
 
   void write(GuestOffset at, ByteBuffer src, Below below) throws IOException {
     long end = at.bytes() + src.remaining();
+    flushes.retryGap();
     int unit = parts.data().inPlaceUnit();
     // Of an encrypted sector nobody else may write the rest meanwhile.
     boolean whole = at.bytes() % unit == 0 && src.remaining() % unit == 0;
@@ -92,6 +93,7 @@ final class GuestChanges {
   private void admit(long at, long length) throws IOException {
     layer.requireInside(at, length);
     parts.flushOrder().requireIntact();
+    parts.flushOrder().redo().requireRecoverable();
     bitmaps.record(at, length);
   }
 
@@ -109,12 +111,13 @@ final class GuestChanges {
   }
 
   private void alone(long at, long length, LayerLock.Change change) throws IOException {
+    flushes.retryGap();
     lock.change(() -> {
       admit(at, length);
       parts.prepare();
       change.run();
     });
-    flushes.bound();
+    flushes.boundLog();
   }
 
   void discard(GuestOffset at, long length, Below below) throws IOException {

@@ -5,6 +5,7 @@ import io.varve.image.qcow2.io.ImageParts;
 import io.varve.image.qcow2.metadata.Epoch;
 import io.varve.image.qcow2.metadata.FlushOrder;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /// The flushes of a layer that is written to. They hold up nobody but their callers: the layer's
@@ -16,6 +17,7 @@ final class LayerFlushes {
   private final ImageParts parts;
   private final FlushOrder order;
   private final FlushRounds rounds;
+  private final AtomicBoolean inBackground = new AtomicBoolean();
 
   /// Guarded by the layer's lock.
   private boolean stopped;
@@ -63,6 +65,34 @@ final class LayerFlushes {
     }
   }
 
+  /// After a change of the index. A half-full redo log starts a flush in the background. The caller
+  /// waits only if it fills the log faster than the storage flushes.
+  void boundLog() throws IOException {
+    if (order.redo().isNearlyFull()) {
+      flush();
+    } else if (order.redo().isHalfFull() && inBackground.compareAndSet(false, true)) {
+      Thread.ofPlatform().daemon().name("redo-flush").start(this::flushInBackground);
+    }
+    bound();
+  }
+
+  private void flushInBackground() {
+    try {
+      flush();
+    } catch (IOException _) {
+      // The changes stay pending, so the next flush repeats the attempt and reports the error.
+    } finally {
+      inBackground.set(false);
+    }
+  }
+
+  /// Before a change: retries the commit of an earlier one that is not in the redo log.
+  void retryGap() throws IOException {
+    if (!order.redo().isRecoverable()) {
+      flush();
+    }
+  }
+
   private void flushBeside() throws IOException {
     Epoch epoch = lock.settle(this::seal);
     if (epoch == null) {
@@ -96,7 +126,7 @@ final class LayerFlushes {
   /// Flushes what is left of a layer that nobody changes any more. It takes no change after.
   ///
   /// @param last runs under the layer's exclusive lock when all is durable
-  void stop(Runnable last) throws IOException {
+  void stop(LayerLock.Change last) throws IOException {
     if (lock.settle(order::hasChanges)) {
       // Counts that fell with the flush before.
       flush();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -44,6 +45,7 @@ final class LayerLock {
   private final ReentrantReadWriteLock underWay = new ReentrantReadWriteLock();
 
   private final @Nullable BooleanSupplier standstill;
+  private Change beforeUnlock = () -> {};
   private volatile boolean unchanged;
   private final AtomicLong indexChanges = new AtomicLong();
 
@@ -130,16 +132,32 @@ final class LayerLock {
   <T extends @Nullable Object> T alone(Step<T> step) throws IOException {
     underWay.writeLock().lock();
     try {
-      return settle(() -> {
-        try {
-          return step.run();
-        } finally {
-          changed();
-        }
-      });
+      return publish(step);
     } finally {
       underWay.writeLock().unlock();
     }
+  }
+
+  /// Like [#settle], for a step that changes the index. Runs [#beforeUnlock] before another thread
+  /// can see the change, also if the step fails halfway.
+  <T extends @Nullable Object> T publish(Step<T> step) throws IOException {
+    return settle(() -> {
+      try (Closeable _ = this::endChange) {
+        return step.run();
+      }
+    });
+  }
+
+  private void endChange() throws IOException {
+    changed();
+    if (index.getWriteHoldCount() == 1) {
+      beforeUnlock.run();
+    }
+  }
+
+  /// Set once, before the layer is shared between threads.
+  void beforeUnlock(Change action) {
+    beforeUnlock = action;
   }
 
   void change(Change change) throws IOException {

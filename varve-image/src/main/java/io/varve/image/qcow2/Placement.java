@@ -43,7 +43,7 @@ final class Placement {
             places.leave(place);
           }
         });
-    layer.flushes().bound();
+    layer.flushes().boundLog();
     return result;
   }
 
@@ -56,8 +56,7 @@ final class Placement {
         });
     try {
       content.into(room);
-      lock.settle(() -> {
-        lock.changed();
+      lock.publish(() -> {
         room.publish();
         return room;
       });

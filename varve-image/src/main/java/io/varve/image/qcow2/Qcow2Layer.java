@@ -14,6 +14,7 @@ import io.varve.image.qcow2.compress.ClusterDecoder;
 import io.varve.image.qcow2.compress.ClusterEncoder;
 import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.format.HeaderArea;
+import io.varve.image.qcow2.format.RedoExtension;
 import io.varve.image.qcow2.format.SnapshotTable;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.qcow2.io.ActiveTree;
@@ -64,15 +65,17 @@ public final class Qcow2Layer implements WritableLayer {
   private final ClusterMap map;
   private final FileEnd end;
   private final PreallocationGuess guess;
+  private final LayerLog log;
   private HeaderArea area;
   private volatile long size;
   private boolean closed;
   private volatile boolean frozen;
 
-  private Qcow2Layer(Storage storage, HeaderArea area, DataArea data, Qcow2Options options)
+  Qcow2Layer(RedoRecovery.Result recovered, HeaderArea area, DataArea data, Qcow2Options options)
       throws IOException {
     Header header = area.header();
-    this.storage = storage;
+    this.storage = recovered.storage();
+    this.log = new LayerLog(this, recovered);
     this.data = data;
     this.area = area;
     this.size = header.size() & -512L;
@@ -112,12 +115,16 @@ public final class Qcow2Layer implements WritableLayer {
   /// @throws io.varve.image.UnsupportedImageException if it needs a feature that Varve lacks
   /// @throws io.varve.image.CorruptImageException if its header breaks the format's rules
   /// @throws ReadOnlyImageException if it is marked corrupt and `options` ask for writing
+  /// @throws io.varve.image.UnreplayedWritesException see [RedoLogs]
   public static Qcow2Layer open(Storage storage, Qcow2Options options) throws IOException {
     DataArea data = null;
     try {
-      HeaderArea area = Qcow2Opener.prepare(storage, options);
-      data = DataAreas.open(storage, area, options);
-      return new Qcow2Layer(storage, area, data, options);
+      RedoRecovery.Result recovered = RedoRecovery.run(storage, options);
+      HeaderArea area = Qcow2Opener.prepare(recovered.storage(), recovered.area(), options);
+      data = DataAreas.open(recovered.storage(), area, options);
+      Qcow2Layer layer = new Qcow2Layer(recovered, area, data, options);
+      layer.log.start(options);
+      return layer;
     } catch (IOException | RuntimeException e) {
       try (storage) {
         if (data != null) {
@@ -171,12 +178,14 @@ public final class Qcow2Layer implements WritableLayer {
   public LayerExtent lookup(GuestOffset at, long maxLength) throws IOException {
     return lock.shared(() -> {
       damage.requireAlive();
+      log.requireReadable();
       return map.extentWithin(size, at, maxLength);
     });
   }
 
   @Override
   public @Nullable LayerExtent peek(GuestOffset at, long maxLength) throws IOException {
+    log.requireReadable();
     return lock.shared(() -> map.peek(at.bytes(), Math.min(maxLength, size - at.bytes())));
   }
 
@@ -185,6 +194,7 @@ public final class Qcow2Layer implements WritableLayer {
     return lock.inData(() -> {
       requireInside(at.bytes(), dst.remaining());
       damage.requireAlive();
+      log.requireReadable();
       return reader.readHeld(map, at.bytes(), dst);
     });
   }
@@ -271,6 +281,7 @@ public final class Qcow2Layer implements WritableLayer {
           end.attach(null);
           damage.attachHeader(null);
           frozen = true;
+          log.finish();
         });
   }
 
@@ -411,14 +422,21 @@ public final class Qcow2Layer implements WritableLayer {
     });
   }
 
-  private void changeArea(UnaryOperator<HeaderArea> change) throws IOException {
-    area = HeaderFile.change(storage, change, parts().rules().qemuLayout() ? area : null);
+  void changeArea(UnaryOperator<HeaderArea> change) throws IOException {
+    area =
+        parts().rules().qemuLayout()
+            ? HeaderFile.change(storage, change, area)
+            : HeaderFile.change(storage, old -> change.apply(RedoExtension.withoutStale(old)));
     parts().header().adoptFeatures(area.header());
   }
 
   /// The persistent dirty bitmaps of this image.
   public DirtyBitmaps bitmaps() {
     return new DirtyBitmaps(this, bitmaps);
+  }
+
+  public RedoStatus redoStatus() {
+    return log.status();
   }
 
   /// The snapshots inside this image.
@@ -464,7 +482,8 @@ public final class Qcow2Layer implements WritableLayer {
       }
       closed = true;
       try (storage;
-          data) {
+          data;
+          log) {
         closeParts();
       }
     });
@@ -479,6 +498,7 @@ public final class Qcow2Layer implements WritableLayer {
     } finally {
       parts.finish();
     }
+    log.finish();
   }
 
   LayerLock lock() {

@@ -43,12 +43,16 @@ import org.jspecify.annotations.Nullable;
 final class Qcow2Opener {
   private Qcow2Opener() {}
 
+  static HeaderArea header(Storage storage, Qcow2Options options) throws IOException {
+    return options.forCheck() ? HeaderFile.readForCheck(storage) : HeaderFile.read(storage);
+  }
+
   /// The header, after what a writable open has to do first: refuse a corrupt image, repair a dirty
   /// one, and clear the autoclear bits of what Varve does not maintain (spec: "Header", bytes
   /// 72-95).
-  static HeaderArea prepare(Storage storage, Qcow2Options options) throws IOException {
-    HeaderArea area =
-        options.forCheck() ? HeaderFile.readForCheck(storage) : HeaderFile.read(storage);
+  static HeaderArea prepare(Storage storage, HeaderArea found, Qcow2Options options)
+      throws IOException {
+    HeaderArea area = found;
     boolean stale = warnOfStaleBitmaps(area, options.notices());
     if (!options.writable()) {
       if (options.forCheck() && !storage.readOnly()) {

@@ -4,6 +4,8 @@ package io.varve.image.qcow2;
 import io.varve.image.KeySource;
 import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.io.WriteRules;
+import java.io.IOException;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +28,8 @@ public final class Qcow2Options {
   private boolean sealKept;
   private @Nullable DataFileSource dataFile;
   private @Nullable Boolean lazyRefcounts;
+  private @Nullable UUID redoDisk;
+  private @Nullable RedoLogs redoLogs;
 
   private Qcow2Options() {}
 
@@ -47,6 +51,8 @@ public final class Qcow2Options {
     forCheck = from.forCheck;
     sealKept = from.sealKept;
     lazyRefcounts = from.lazyRefcounts;
+    redoDisk = from.redoDisk;
+    redoLogs = from.redoLogs;
   }
 
   public static Qcow2Options readOnly() {
@@ -191,6 +197,31 @@ public final class Qcow2Options {
     Qcow2Options next = new Qcow2Options(this);
     next.lazyRefcounts = lag;
     return next;
+  }
+
+  /// Makes a writable layer survive a kill of this process: every change that has returned, or that
+  /// a read has seen, is recovered by the next opener. See [RedoLogs]. Not with [#withQemuLayout].
+  ///
+  /// @param disk the same for all layers of a disk; see [RedoLogs#hasLostWrites]
+  public Qcow2Options withRedoLog(UUID disk) {
+    Qcow2Options next = new Qcow2Options(this);
+    next.redoDisk = disk;
+    return next;
+  }
+
+  /// Where redo logs are created and searched, instead of [RedoLogs#local()].
+  public Qcow2Options withRedoLogs(RedoLogs logs) {
+    Qcow2Options next = new Qcow2Options(this);
+    next.redoLogs = logs;
+    return next;
+  }
+
+  @Nullable UUID redoDisk() {
+    return redoDisk;
+  }
+
+  RedoLogs redoLogs() throws IOException {
+    return redoLogs != null ? redoLogs : RedoLogs.local();
   }
 
   boolean countsMayLag(Header header) {

@@ -22,6 +22,11 @@ public record ImageUse(boolean read, boolean written) {
     }
   }
 
+  /// True if another opener writes to this file. Uses the descriptor that is already open.
+  public static boolean isWrittenElsewhere(FileStorage file) throws IOException {
+    return file.doneElsewhere(LockMode.Permission.WRITE);
+  }
+
   /// The processes that hold image locks on it, as far as `/proc` tells this user.
   public static List<Long> holders(Path image) throws IOException {
     return LockHolders.processes(FileKey.of(image)).stream()

@@ -140,12 +140,17 @@ final class CrashRun {
   /// @param torn random tearings for each stretch between two flushes
   /// @return how many files were judged
   int judgeAll(RandomGenerator random, int torn) {
+    return judgeAll(random, torn, Qcow2Options.readWrite());
+  }
+
+  /// @param how each file is opened
+  int judgeAll(RandomGenerator random, int torn, Qcow2Options how) {
     storage.images(
         random,
         torn,
         image -> {
           try {
-            judge(image);
+            judge(image, how);
           } catch (IOException e) {
             throw new UncheckedIOException(describe(image), e);
           } catch (RuntimeException | AssertionError e) {
@@ -187,7 +192,7 @@ final class CrashRun {
                 && m.end.compareTo(point) > 0);
   }
 
-  private void judge(CrashImage image) throws IOException {
+  private void judge(CrashImage image, Qcow2Options how) throws IOException {
     images++;
     List<State> states = candidates(image.point());
     SparseBytes bytes = image.bytes();
@@ -201,7 +206,7 @@ final class CrashRun {
     }
     boolean askQemu = images % QEMU_EVERY == 1 && QemuTools.installed().isPresent();
     // As the owner of the layer, who leaves its identity as it is.
-    Qcow2Options options = Qcow2Options.readWrite().withSealKept(true);
+    Qcow2Options options = how.withSealKept(true);
     try (Qcow2Layer layer = Qcow2Layer.open(SparseStorage.of(bytes), options)) {
       assertState(layer, states);
       AfterCrash.assertSectors(layer, base, states.stream().map(State::disk).toList());

@@ -34,6 +34,7 @@ final class LayerUnderTest {
   private final Qcow2Options options;
   private final Map<String, ReferenceDisk> snapshots = new LinkedHashMap<>();
   private ReferenceDisk disk;
+  private KillableStorage handle;
   private Qcow2Layer layer;
 
   /// @param storage holds an image of that shape; it outlives the layer
@@ -47,7 +48,8 @@ final class LayerUnderTest {
     this.base = base;
     this.disk = disk;
     this.options = options;
-    this.layer = Qcow2Layer.open(ForwardingStorage.handleOn(storage), options);
+    this.handle = new KillableStorage(ForwardingStorage.handleOn(storage));
+    this.layer = Qcow2Layer.open(handle, options);
   }
 
   Qcow2Layer layer() {
@@ -162,7 +164,14 @@ final class LayerUnderTest {
 
   void reopen() throws IOException {
     layer.close();
-    layer = Qcow2Layer.open(ForwardingStorage.handleOn(storage), options);
+    layer = Qcow2Layer.open(handle, options);
+  }
+
+  /// Ends the layer as a kill of its process would, and opens it again.
+  void killAndReopen() throws IOException {
+    handle.kill(layer);
+    handle = new KillableStorage(ForwardingStorage.handleOn(storage));
+    layer = Qcow2Layer.open(handle, options);
   }
 
   void close() throws IOException {

@@ -6,9 +6,11 @@ import io.varve.image.CorruptImageException;
 import io.varve.image.ImageException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.format.Geometry;
+import io.varve.image.qcow2.metadata.ClusterSet;
 import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +27,7 @@ public class ClusterAllocator {
   private final Geometry geometry;
   private final Refcounts refcounts;
   private @Nullable RefcountBlocks blocks;
+  private ClusterSet avoided = new ClusterSet();
   private long searchFrom;
   private long blankFrom;
 
@@ -145,6 +148,22 @@ public class ClusterAllocator {
     return run;
   }
 
+  /// Gives these clusters the count 1, which some of them may have already. New refcount blocks go
+  /// elsewhere.
+  public void claim(ClusterSet clusters) throws IOException {
+    avoided = clusters;
+    for (Map.Entry<Long, Long> run : clusters.stretches().entrySet()) {
+      long first = run.getKey();
+      long count = run.getValue() - first;
+      for (long missing; (missing = firstNotCovered(first, count)) >= 0; ) {
+        blocks().cover(missing);
+      }
+      reserveCounts(first, count);
+      refcounts.set(first, count, 1);
+    }
+    avoided = new ClusterSet();
+  }
+
   /// QEMU sets space aside by making the file longer.
   private void requireGrowing(long end) throws IOException {
     if (geometry.hostOffset(end) < storage.size()) {
@@ -165,7 +184,7 @@ public class ClusterAllocator {
     do {
       first = refcounts.firstFree(first + free);
       free = refcounts.withCount(first, count, 0);
-    } while (free < count);
+    } while (free < count || avoided.first(first, count) >= 0);
     searchFrom = first + count;
     return first;
   }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.check;
 
+import io.varve.image.UnreplayedWritesException;
 import io.varve.image.qcow2.check.Finding.Kind;
 import io.varve.image.qcow2.format.FeatureBits;
 import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.format.LuksExtension;
+import io.varve.image.qcow2.format.RedoExtension;
 import io.varve.image.qcow2.format.SnapshotTable;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
@@ -46,7 +48,13 @@ final class CheckPass {
   }
 
   static CheckReport run(Storage storage, CheckOptions options) throws IOException {
-    return new CheckPass(CheckedImage.open(storage), options).run();
+    CheckedImage image = CheckedImage.open(storage);
+    if (options.repair() != null && RedoExtension.pendingIn(image.area()).isPresent()) {
+      // Their clusters look leaked.
+      throw new UnreplayedWritesException(
+          storage.name() + " may have unflushed writes in a redo log. Replay it before a repair");
+    }
+    return new CheckPass(image, options).run();
   }
 
   private CheckReport run() throws IOException {

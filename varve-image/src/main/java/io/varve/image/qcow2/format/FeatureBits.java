@@ -45,6 +45,10 @@ public final class FeatureBits {
   /// whole header anew for that.
   public static final long SEAL = 1L << 63;
 
+  /// Autoclear, specific to Varve: the redo log named by [RedoExtension] applies to this file. Any
+  /// other writer clears the bit, and so invalidates the log.
+  public static final long REDO = 1L << 62;
+
   public static final long KNOWN_INCOMPATIBLE =
       DIRTY | CORRUPT | DATA_FILE | COMPRESSION | EXTENDED_L2;
 

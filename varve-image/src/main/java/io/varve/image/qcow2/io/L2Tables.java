@@ -9,6 +9,7 @@ import io.varve.image.qcow2.format.SubclusterBitmap;
 import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.qcow2.metadata.ImageDamage;
 import io.varve.image.qcow2.metadata.WriteStage;
+import io.varve.image.qcow2.redo.RedoRecord;
 import io.varve.image.storage.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -75,6 +76,7 @@ public class L2Tables {
     if (old != 0) {
       parts.dropped().drop(geometry.hostCluster(old), 1);
     }
+    parts.flushOrder().redo().append(RedoRecord.table(index, fresh));
   }
 
   /// The entries of a table. What a shared one maps is shared too, so COPIED is off throughout;
@@ -100,6 +102,8 @@ public class L2Tables {
   /// lies there reaches the disk before the reference.
   void setData(long guestOffset, long host, int allocated, int zero) throws IOException {
     parts.flushOrder().keepOrder();
+    // Preallocation refers to clusters before the file contains them.
+    parts.flushOrder().redo().skip();
     setNewData(guestOffset, host, allocated, zero);
   }
 
@@ -117,7 +121,9 @@ public class L2Tables {
     long position = table + (long) geometry.l2Index(guestOffset) * Long.BYTES;
     WriteStage stage = parts.flushOrder().stageOf(table);
     long entry = host | L2Entry.COPIED;
-    return parts.cache().setWords(position, count, entry, geometry.clusterSize(), stage);
+    int done = parts.cache().setWords(position, count, entry, geometry.clusterSize(), stage);
+    log(guestOffset, entry, 0, done);
+    return done;
   }
 
   /// Gives up the place of the cluster. The layer holds nothing for it then, or zero.
@@ -145,10 +151,12 @@ public class L2Tables {
   /// Points the cluster at compressed bytes. The table must be writable.
   void setCompressed(long guestOffset, long host, int length) throws IOException {
     parts.flushOrder().keepOrder();
+    // Compressed clusters share host clusters, whose counts a replay could not derive.
+    parts.flushOrder().redo().skip();
     set(guestOffset, L2Entry.ofCompressed(host, length, geometry.clusterBits()), 0);
   }
 
-  private void set(long guestOffset, long entry, long bitmap) throws IOException {
+  void set(long guestOffset, long entry, long bitmap) throws IOException {
     long table = map.l2Table(guestOffset);
     long position = table + (long) geometry.l2Index(guestOffset) * geometry.l2EntrySize();
     WriteStage stage = parts.flushOrder().stageOf(table);
@@ -156,6 +164,12 @@ public class L2Tables {
     if (geometry.extendedL2()) {
       parts.cache().setWord(position + Long.BYTES, bitmap, stage);
     }
+    log(guestOffset, entry, geometry.extendedL2() ? bitmap : 0, 1);
+  }
+
+  private void log(long guestOffset, long entry, long bitmap, int count) throws IOException {
+    long cluster = guestOffset >>> geometry.clusterBits();
+    parts.flushOrder().redo().append(new RedoRecord(cluster, entry, bitmap, count));
   }
 
   /// One reference less to each host cluster that this state held.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.metadata;
 
+import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -61,6 +62,11 @@ public final class ClusterSet {
         stretches.put(end, to);
       }
     }
+  }
+
+  /// The first cluster of each stretch and its end, in rising order.
+  public Map<Long, Long> stretches() {
+    return Collections.unmodifiableMap(stretches);
   }
 
   public boolean isEmpty() {

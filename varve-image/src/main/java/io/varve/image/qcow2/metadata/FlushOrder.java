@@ -49,6 +49,8 @@ import org.jspecify.annotations.Nullable;
 /// refuses all further changes, since what is on disk is unknown until it is opened again. Only a
 /// storage that says so ([Storage#keepsUnflushed()]) is asked once more.
 ///
+/// **A killed process.** [RedoWriter] keeps the changes of unwritten epochs recoverable.
+///
 /// **Threads.** Only under the layer's exclusive lock; [#barrier()] from any thread. One epoch at a
 /// time is on its way to the disk: a change that must find its predecessors durable waits for it
 /// here, and so does the next epoch.
@@ -56,6 +58,7 @@ public class FlushOrder {
   private final Storage storage;
   private final MetadataCache cache;
   private final Set<Long> unreferencedTables = new HashSet<>();
+  private final RedoWriter redo = new RedoWriter();
   private EntryTable refcountTable = new EntryTable(0, new long[0]);
   private EntryTable l1 = new EntryTable(0, new long[0]);
   private @Nullable ImageDamage damage;
@@ -164,6 +167,22 @@ public class FlushOrder {
     writeNow(seal());
   }
 
+  public final RedoWriter redo() {
+    return redo;
+  }
+
+  /// Commits the changes that the redo log lacks. Called before the exclusive lock is released.
+  public final void closeGap() throws IOException {
+    if (redo.hasGap()) {
+      try {
+        commit();
+      } catch (IOException e) {
+        redo.gapNotCommitted(e);
+        throw e;
+      }
+    }
+  }
+
   /// Says that all counts are durable, where they were written without an epoch.
   protected final void committed() {
     countsDurable.run();
@@ -194,7 +213,8 @@ public class FlushOrder {
   private Epoch take(boolean references) {
     boolean counts = !references || !countsLag();
     boolean ordered = inOrder || !counts || !unreferencedTables.isEmpty();
-    Epoch epoch = new Epoch(storage, this, ordered, references ? release.get() : _ -> {});
+    Epoch epoch =
+        new Epoch(storage, this, ordered, references ? redo.seal(release.get()) : _ -> {});
     epoch.before.addAll(cache.seal(WriteStage.BEFORE_REFERENCES, counts));
     if (counts) {
       epoch.refcountTable.addAll(refcountTable.seal());
@@ -326,6 +346,7 @@ public class FlushOrder {
     try {
       dataFlush.flush();
     } catch (IOException e) {
+      redo.flushFailed();
       broken = e;
       throw e;
     }
@@ -343,6 +364,7 @@ public class FlushOrder {
         // What was written is no more durable than before, and must be before a reference to it.
         inOrder = true;
       } else {
+        redo.flushFailed();
         broken = e;
       }
       throw e;

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.image.qcow2;
+
+import io.varve.image.qcow2.format.FeatureBits;
+import io.varve.image.qcow2.format.Header;
+import io.varve.image.qcow2.format.HeaderArea;
+import io.varve.image.qcow2.format.RedoExtension;
+import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.qcow2.metadata.HeaderFields;
+import io.varve.image.qcow2.redo.RedoHeader;
+import io.varve.image.qcow2.redo.RedoLog;
+import io.varve.image.storage.FileKey;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.ForwardingStorage;
+import io.varve.image.storage.Storage;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The redo log of one open layer. The log exists before the header names it, and until the header
+/// no longer does. Guarded by the layer's exclusive lock.
+final class LayerLog implements Closeable {
+  private final Qcow2Layer layer;
+  private final RedoRecovery.Result recovered;
+  private @Nullable RedoLog log;
+  private @Nullable UUID id;
+  private @Nullable String writeThrough;
+
+  LayerLog(Qcow2Layer layer, RedoRecovery.Result recovered) {
+    this.layer = layer;
+    this.recovered = recovered;
+  }
+
+  RedoStatus status() {
+    return new RedoStatus(recovered.replayed(), writeThrough);
+  }
+
+  /// Refuses to show an index that lacks acknowledged writes, or has some that a kill would lose.
+  void requireReadable() throws IOException {
+    if (recovered.refusal() != null) {
+      throw recovered.refusal();
+    }
+    if (layer.writable()) {
+      layer.parts().flushOrder().redo().requireRecoverable();
+    }
+  }
+
+  /// Starts logging if the options ask for it. Falls back to write-through.
+  void start(Qcow2Options options) throws IOException {
+    UUID disk = options.redoDisk();
+    if (disk == null || !layer.writable()) {
+      return;
+    }
+    if (options.writeRules().qemuLayout() || layer.storage().listens()) {
+      throw new IllegalArgumentException("a redo log cannot be combined with QEMU's layout");
+    }
+    writeThrough = obstacle(layer.area());
+    if (writeThrough == null) {
+      attach(options.redoLogs(), disk);
+    }
+    layer.parts().flushOrder().redo().enable(log);
+    layer.lock().beforeUnlock(layer.parts().flushOrder()::closeGap);
+  }
+
+  private @Nullable String obstacle(HeaderArea area) throws IOException {
+    if (area.header().version() < 3) {
+      return "qcow2 version 2 has no autoclear bits";
+    }
+    if (area.header().externalDataFile()) {
+      return "it has an external data file";
+    }
+    if (layer.identity().filter(own -> own.role() != VarveIdentity.Role.ACTIVE).isPresent()) {
+      return "it is frozen";
+    }
+    return RedoExtension.fits(area) ? null : "its header has no room for another extension";
+  }
+
+  private void attach(RedoLogs logs, UUID disk) throws IOException {
+    FileStorage file = fileOf(layer.storage());
+    String path = file == null ? layer.name() : file.path().toAbsolutePath().toString();
+    FileKey key = keyOf(layer.storage());
+    RedoExtension extension = logs.newLog(disk, key);
+    RedoHeader header = new RedoHeader(extension.log(), disk, logs.boot(), key, path);
+    try {
+      log = RedoLog.create(logs.path(extension.log()), header, logs.capacity());
+    } catch (IOException e) {
+      writeThrough = "its redo log cannot be created: " + e;
+      return;
+    }
+    id = extension.log();
+    try {
+      layer.changeArea(extension::addTo);
+    } catch (IOException | RuntimeException e) {
+      // The header may name the log. The next opener finds it empty, or deletes it.
+      close();
+      throw e;
+    }
+  }
+
+  /// Deletes the log. All changes are durable, and no more will be made.
+  void finish() throws IOException {
+    RedoLog finished = log;
+    if (finished != null && id != null) {
+      detach(layer.storage(), id);
+      log = null;
+      finished.delete();
+    }
+  }
+
+  /// Leaves an unfinished log to the next opener.
+  @Override
+  public void close() throws IOException {
+    if (log != null) {
+      log.close();
+    }
+  }
+
+  /// Clears the autoclear bit, durably, unless another writer has taken the layer over.
+  static void detach(Storage storage, UUID log) throws IOException {
+    HeaderArea area = HeaderFile.readForCheck(storage);
+    if (RedoExtension.pendingIn(area).filter(named -> named.log().equals(log)).isPresent()) {
+      Header header = area.header();
+      new HeaderFields(storage, header, _ -> {})
+          .writeFeatures(header.incompatible(), header.autoclear() & ~FeatureBits.REDO);
+      storage.flush();
+    }
+  }
+
+  static @Nullable FileStorage fileOf(Storage storage) {
+    return switch (storage) {
+      case FileStorage file -> file;
+      case ForwardingStorage forwarding -> fileOf(forwarding.inner());
+      default -> null;
+    };
+  }
+
+  static FileKey keyOf(Storage storage) {
+    FileStorage file = fileOf(storage);
+    return file == null ? new FileKey(0, 0) : file.fileKey();
+  }
+}
