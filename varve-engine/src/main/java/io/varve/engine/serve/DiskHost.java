@@ -51,6 +51,14 @@ public interface DiskHost {
   /// disk is closed.
   HeldDisk open(DiskAddress source);
 
+  /// Replays the unflushed writes of a crashed server, or gives them up if this process cannot.
+  /// Returns true if it gave them up. The disk must be closed.
+  boolean discardPendingWrites(DiskAddress disk);
+
+  /// Deletes the redo logs of disks that were deleted after a crash. A server calls it at its
+  /// start.
+  void removeOrphanedLogs();
+
   /// What the server does with a disk.
   enum Use {
     /// It is open for writing.

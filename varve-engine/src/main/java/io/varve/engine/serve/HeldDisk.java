@@ -5,6 +5,7 @@ import io.varve.image.chain.Chain;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 
 /// A disk, or a snapshot of one, that the server has open. Any thread.
@@ -41,6 +42,25 @@ public interface HeldDisk extends AutoCloseable {
 
   /// Lets go of layers that another program has merged away. False if nothing has changed.
   boolean lookAgain() throws IOException;
+
+  /// What became of the writes that an earlier server acknowledged and did not flush.
+  enum Recovery {
+    /// There were none, a command has replayed them, or the host has rebooted.
+    NONE,
+    /// Opening the disk has replayed them.
+    REPLAYED,
+    /// They are gone. A client that reconnects must get errors.
+    LOST
+  }
+
+  /// Every open of the disk reports [Recovery#LOST] until [#acknowledgeLoss()].
+  Recovery recovery();
+
+  /// Lines for the server's log about [#recovery()], and about a disk that has no redo log.
+  List<String> recoveryNotes();
+
+  /// Called once the loss is recorded, or no client can reconnect.
+  void acknowledgeLoss();
 
   /// Flushes and closes.
   @Override

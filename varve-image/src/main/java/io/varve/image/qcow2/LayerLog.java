@@ -48,8 +48,8 @@ final class LayerLog implements Closeable {
 
   /// Starts logging if the options ask for it. Falls back to write-through.
   void start(Qcow2Options options) throws IOException {
-    UUID disk = options.redoDisk();
-    if (disk == null || !layer.writable()) {
+    Qcow2Options.Logging logging = options.logging();
+    if (logging == null || !layer.writable()) {
       return;
     }
     if (options.writeRules().qemuLayout() || layer.storage().listens()) {
@@ -57,7 +57,7 @@ final class LayerLog implements Closeable {
     }
     writeThrough = obstacle(layer.area());
     if (writeThrough == null) {
-      attach(options.redoLogs(), disk);
+      attach(options.redoLogs(), logging.disk(), logging.ids().get());
     }
     layer.parts().flushOrder().redo().enable(log);
     layer.lock().beforeUnlock(layer.parts().flushOrder()::closeGap);
@@ -76,11 +76,11 @@ final class LayerLog implements Closeable {
     return RedoExtension.fits(area) ? null : "its header has no room for another extension";
   }
 
-  private void attach(RedoLogs logs, UUID disk) throws IOException {
+  private void attach(RedoLogs logs, UUID disk, UUID unique) throws IOException {
     FileStorage file = fileOf(layer.storage());
     String path = file == null ? layer.name() : file.path().toAbsolutePath().toString();
     FileKey key = keyOf(layer.storage());
-    RedoExtension extension = logs.newLog(disk, key);
+    RedoExtension extension = logs.newLog(disk, unique, key);
     RedoHeader header = new RedoHeader(extension.log(), disk, logs.boot(), key, path);
     try {
       log = RedoLog.create(logs.path(extension.log()), header, logs.capacity());

@@ -7,6 +7,7 @@ import io.varve.image.qcow2.io.WriteRules;
 import java.io.IOException;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// How to open a qcow2 layer. Immutable: every `with…` method returns another value.
@@ -28,7 +29,7 @@ public final class Qcow2Options {
   private boolean sealKept;
   private @Nullable DataFileSource dataFile;
   private @Nullable Boolean lazyRefcounts;
-  private @Nullable UUID redoDisk;
+  private @Nullable Logging logging;
   private @Nullable RedoLogs redoLogs;
 
   private Qcow2Options() {}
@@ -51,7 +52,7 @@ public final class Qcow2Options {
     forCheck = from.forCheck;
     sealKept = from.sealKept;
     lazyRefcounts = from.lazyRefcounts;
-    redoDisk = from.redoDisk;
+    logging = from.logging;
     redoLogs = from.redoLogs;
   }
 
@@ -203,9 +204,10 @@ public final class Qcow2Options {
   /// a read has seen, is recovered by the next opener. See [RedoLogs]. Not with [#withQemuLayout].
   ///
   /// @param disk the same for all layers of a disk; see [RedoLogs#hasLostWrites]
-  public Qcow2Options withRedoLog(UUID disk) {
+  /// @param ids random ids for new logs, such as `UUID::randomUUID`
+  public Qcow2Options withRedoLog(UUID disk, Supplier<UUID> ids) {
     Qcow2Options next = new Qcow2Options(this);
-    next.redoDisk = disk;
+    next.logging = new Logging(disk, ids);
     return next;
   }
 
@@ -216,8 +218,10 @@ public final class Qcow2Options {
     return next;
   }
 
-  @Nullable UUID redoDisk() {
-    return redoDisk;
+  record Logging(UUID disk, Supplier<UUID> ids) {}
+
+  @Nullable Logging logging() {
+    return logging;
   }
 
   RedoLogs redoLogs() throws IOException {

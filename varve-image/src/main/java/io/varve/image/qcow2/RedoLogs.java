@@ -244,8 +244,8 @@ public final class RedoLogs {
   }
 
   /// The first half of a log's id comes from its disk, so that [#hasLostWrites] finds it by name.
-  RedoExtension newLog(UUID disk, FileKey layer) {
-    UUID id = new UUID(fold(disk), fold(UUID.randomUUID()));
+  RedoExtension newLog(UUID disk, UUID unique, FileKey layer) {
+    UUID id = new UUID(fold(disk), fold(unique));
     return new RedoExtension(id, host, boot, layer.inode(), user);
   }
 

@@ -26,7 +26,7 @@ record KilledImage(SparseBytes bytes, Map<String, ByteBuffer> logs) {
   }
 
   static Qcow2Options logging(RedoLogs logs) {
-    return Qcow2Options.readWrite().withRedoLogs(logs).withRedoLog(DISK);
+    return Qcow2Options.readWrite().withRedoLogs(logs).withRedoLog(DISK, UUID::randomUUID);
   }
 
   /// The storage must not change meanwhile; the logs may.

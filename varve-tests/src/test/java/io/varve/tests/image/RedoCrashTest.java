@@ -156,11 +156,11 @@ class RedoCrashTest {
             true,
             it -> {
               try (var encoder = it.layer().newEncoder()) {
-                ByteBuffer zeros = ByteBuffer.allocate(4096).put(0, (byte) 1);
-                ByteBuffer packed = ByteBuffer.allocate(4096);
+                ByteBuffer zeros = ByteBuffer.allocateDirect(4096).put(0, (byte) 1);
+                ByteBuffer packed = ByteBuffer.allocateDirect(4096);
                 encoder.encode(zeros.duplicate(), packed);
-                it.layer().writeCompressed(GuestOffset.of(0), packed.flip());
-                it.disk().write(0, zeros);
+                it.layer().writeCompressed(GuestOffset.of(16384), packed.flip());
+                it.disk().write(16384, zeros);
               }
               return true;
             });
@@ -176,7 +176,10 @@ class RedoCrashTest {
         CrashScene.of(shape, 64 << 10, null, List.of()),
         ROOMY,
         List.of(
-            Step.of(new Write(0, 9000, 1)), compress, Step.of(new Write(9, 9, 2)), preallocate));
+            Step.of(new Write(0, 9000, 1)),
+            compress,
+            Step.of(new Write(16400, 9, 2)),
+            preallocate));
   }
 
   @SeededTest(4)

@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.image.BackingReference;
 import io.varve.image.CorruptImageException;
 import io.varve.image.ImageInUseException;
+import io.varve.image.UnreplayedWritesException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.CheckReport;
 import io.varve.image.qcow2.check.Qcow2Check;
@@ -258,6 +263,14 @@ final class LayerDoctor {
     boolean dirty;
     try (Qcow2Layer look = LayerFiles.openToLook(file)) {
       dirty = look.info().dirty();
+      if (look.redoStatus().replayed() > 0) {
+        ailments.mend(
+            Kind.AWAITS_SERVER,
+            file,
+            "a crashed varve serve has left unflushed writes in its redo log",
+            "replay them",
+            () -> PendingWrites.replay(file, LockMode.FILLER));
+      }
     }
     boolean frozen = layer.role() != VarveIdentity.Role.ACTIVE && site.virtual();
     if (dirty) {
@@ -270,6 +283,10 @@ final class LayerDoctor {
     }
     try {
       LayerFiles.requireWhole(file);
+    } catch (UnreplayedWritesException e) {
+      VarveException why = Problems.of(e);
+      ailments.report(Kind.AWAITS_SERVER, file, why.reason(), why.cure());
+      return;
     } catch (CorruptImageException e) {
       // A repair would make zeros of what is lost.
       ailments.report(
@@ -316,6 +333,7 @@ final class LayerDoctor {
 
   private static void repair(Path file, RepairMode mode, boolean frozen) throws IOException {
     try (FileStorage storage = LayerFiles.claim(file)) {
+      RedoLogs.local().replay(storage);
       Qcow2Check.repair(storage, mode, CheckProgress.NONE);
       storage.flush();
     } finally {

@@ -22,6 +22,7 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.op.LayerMerge;
 import io.varve.image.op.MergeCost;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
@@ -250,6 +251,7 @@ public final class MergeJob implements JobKind {
   static void giveLeaksBack(PoolSite site, LayerRow row) throws IOException {
     Path file = site.file(row);
     try (FileStorage storage = LayerFiles.unfrozen(file, LockMode.NONE)) {
+      RedoLogs.local().replay(storage);
       if (Qcow2Check.check(storage, CheckProgress.NONE).leaks() > 0) {
         Qcow2Check.repair(storage, RepairMode.LEAKS, CheckProgress.NONE);
       }

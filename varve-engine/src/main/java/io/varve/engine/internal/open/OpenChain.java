@@ -18,6 +18,7 @@ import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.map.FrozenMap;
 import io.varve.image.chain.map.FrozenSource;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
@@ -45,6 +46,7 @@ public final class OpenChain implements FrozenSource {
   private @Nullable FrozenMap known;
   private boolean taken;
   private boolean growing;
+  private @Nullable UUID redoDisk;
 
   public OpenChain(Context context, PoolSite site, LayerRow top) {
     this.context = context;
@@ -58,6 +60,12 @@ public final class OpenChain implements FrozenSource {
     return this;
   }
 
+  /// Each active layer gets a redo log, so that acknowledged writes survive a kill of this process.
+  OpenChain withRedoLog(UUID disk) {
+    redoDisk = disk;
+    return this;
+  }
+
   /// @param wrap put around the storage of each layer
   public Chain open(boolean writable, UnaryOperator<Storage> wrap) throws IOException {
     lookUp();
@@ -65,7 +73,7 @@ public final class OpenChain implements FrozenSource {
         ChainOptions.readOnly(site.gate())
             .withWritable(writable)
             // A layer that turns out to be frozen is refused, and must not look written to.
-            .withTop(layer -> layer.withSealKept(true))
+            .withTop(layer -> logged(layer.withSealKept(true)))
             .withRequireWhole(true)
             .withMaxDepth(Layers.MAX_DEPTH)
             .withWrap(storage -> wrap.apply(Fence.confirmOpened(storage)))
@@ -87,6 +95,11 @@ public final class OpenChain implements FrozenSource {
     } finally {
       dropUnused();
     }
+  }
+
+  private Qcow2Options logged(Qcow2Options layer) {
+    UUID disk = redoDisk;
+    return disk == null ? layer : layer.withRedoLog(disk, context::newId);
   }
 
   private void lookUp() throws IOException {

@@ -6,11 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Run;
 import io.varve.engine.internal.vm.ServerUse;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.Below;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -77,6 +79,10 @@ public final class OpenRun implements Closeable {
       for (LayerRow row : open.rows) {
         LockMode lock = open.claims.isEmpty() ? LockMode.FILLER : LockMode.ABSORBER;
         open.claims.add(FileStorage.open(site.file(row), FileAccess.READ_ONLY, lock));
+      }
+      if (run.top().role() == NodeRole.ACTIVE) {
+        // The merge may replace this file without ever opening it for writing.
+        PendingWrites.replay(site.file(run.top()), LockMode.NONE);
       }
       // From here on nobody else writes to them: what is right of them now stays right.
       List<UUID> ids = open.rows.stream().map(LayerRow::id).toList();

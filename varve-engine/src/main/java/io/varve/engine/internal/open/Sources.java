@@ -108,7 +108,8 @@ public final class Sources {
   /// Opens a disk for writing that will get many layers while it is open.
   public Opened openToGrow(Resolver.Found found) throws IOException {
     LayerRow active = Layers.active(context, found.disk());
-    OpenChain opening = new OpenChain(context, found.site(), active).growing();
+    OpenChain opening =
+        new OpenChain(context, found.site(), active).growing().withRedoLog(found.disk().id());
     return whole(found, active, opening, true, UnaryOperator.identity());
   }
 

@@ -16,6 +16,7 @@ import io.varve.image.BackingChainException;
 import io.varve.image.CorruptImageException;
 import io.varve.image.ImageInUseException;
 import io.varve.image.ReadOnlyImageException;
+import io.varve.image.UnreplayedWritesException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.storage.NoSpaceException;
@@ -111,6 +112,13 @@ public final class Problems {
               ProblemCode.BUSY,
               reason(message),
               "Shut the VM down or stop the other program, then try again.",
+              e);
+      case UnreplayedWritesException _ ->
+          new BusyException(
+              ProblemCode.BUSY,
+              reason(message),
+              "Start varve serve on the host and as the user that served the disk. To discard the"
+                  + " unflushed writes instead: varve detach --force DISK.",
               e);
       case VmException vm -> new RefusedException(ProblemCode.VM_REFUSED, message, vm.cure(), e);
       case ReadOnlyStorageException _ -> readOnly(e, message);

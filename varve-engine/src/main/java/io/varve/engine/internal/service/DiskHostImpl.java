@@ -6,15 +6,21 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.job.JobRunner;
+import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.PendingWrites;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.image.qcow2.RedoLogs;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +29,7 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Opens disks for the server.
@@ -117,6 +124,46 @@ final class DiskHostImpl implements DiskHost {
     Runnable closed =
         source.snapshot() == null ? () -> {} : () -> jobs.readerLeft(found.disk().family());
     return new HeldDiskImpl(parts.context(), found, opened, closed);
+  }
+
+  @Override
+  public boolean discardPendingWrites(DiskAddress disk) {
+    return Problems.guard(() -> {
+      Resolver.Found found = parts.resolver().disk(disk);
+      // No recovery of the journal: an interrupted snapshot may be waiting for just this.
+      try (PoolLocks.Held _ =
+          parts.context().locks().exclusive(found.site(), found.disk().family())) {
+        boolean discarded = false;
+        for (Path layer : writtenLayers(found)) {
+          discarded |= PendingWrites.discard(layer);
+        }
+        return discarded;
+      }
+    });
+  }
+
+  /// The active layer, and the next one of an interrupted snapshot.
+  private List<Path> writtenLayers(Resolver.Found found) {
+    Stream<Path> next =
+        parts
+            .context()
+            .read(tx -> tx.intents(found.site().row().id(), found.disk().family()))
+            .stream()
+            .map(intent -> Args.decode(intent.args()))
+            .filter(args -> found.disk().id().toString().equals(args.textOrNull("disk")))
+            .flatMap(args -> Stream.ofNullable(args.idOrNull("next")))
+            .map(layer -> found.site().file(PoolSite.fileName(layer)));
+    return Stream.concat(Stream.of(file(DiskAddress.parse(found.address()))), next)
+        .filter(Files::exists)
+        .toList();
+  }
+
+  @Override
+  public void removeOrphanedLogs() {
+    Problems.guard(() -> {
+      RedoLogs.local().removeOrphans(disk -> find(disk.toString()) != null);
+      return true;
+    });
   }
 
   @Override

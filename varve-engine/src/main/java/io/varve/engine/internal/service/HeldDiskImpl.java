@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -25,6 +26,7 @@ final class HeldDiskImpl implements HeldDisk {
   private final Resolver.Found found;
   private final Sources.Opened opened;
   private final Runnable closed;
+  private final DiskRecovery recovery;
 
   /// Newest first, the active one included. Guarded by this.
   private List<Held> layers;
@@ -40,6 +42,16 @@ final class HeldDiskImpl implements HeldDisk {
     this.closed = closed;
     this.layers = chainOf(Layers.active(context, found.disk()).id());
     opened.follow();
+    this.recovery = recoveryOrClose();
+  }
+
+  private DiskRecovery recoveryOrClose() {
+    try {
+      return Problems.guard(() -> DiskRecovery.of(found, opened.chain()));
+    } catch (VarveException e) {
+      close();
+      throw e;
+    }
   }
 
   Resolver.Found found() {
@@ -137,6 +149,21 @@ final class HeldDiskImpl implements HeldDisk {
     } catch (IllegalArgumentException _) {
       // A merge by this engine itself has told the chain.
     }
+  }
+
+  @Override
+  public Recovery recovery() {
+    return recovery.outcome();
+  }
+
+  @Override
+  public List<String> recoveryNotes() {
+    return recovery.notes();
+  }
+
+  @Override
+  public void acknowledgeLoss() {
+    recovery.acknowledge(found);
   }
 
   @Override

@@ -20,6 +20,7 @@ import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.image.qcow2.FreedSpace;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
@@ -210,6 +211,7 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
   /// Counts the clusters of an image anew after a crash.
   static void repair(Path file) throws IOException {
     try (FileStorage storage = Fence.openForWriting(file, LockMode.WRITER)) {
+      RedoLogs.local().replay(storage);
       Qcow2Check.repair(storage, RepairMode.ALL, CheckProgress.NONE);
     }
   }

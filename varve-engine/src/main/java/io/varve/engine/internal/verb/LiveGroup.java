@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.vm.FreezeNote;
@@ -25,6 +26,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -97,6 +99,17 @@ final class LiveGroup {
           return question.isSo();
         },
         LiveGroup::stamped);
+  }
+
+  /// Replays what a server left when it was killed during the switch. This precedes the decision,
+  /// so that the change of an old layer cannot be mistaken for the work of a VM.
+  void replayOldLayers() throws IOException {
+    for (Member member : members()) {
+      Path old = member.file(context, member.old());
+      if (Files.exists(old) && !ImageUse.of(old).written()) {
+        PendingWrites.replay(old, LockMode.FILLER);
+      }
+    }
   }
 
   /// Notes that they did.

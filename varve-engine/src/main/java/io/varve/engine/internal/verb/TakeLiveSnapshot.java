@@ -352,6 +352,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
 
   private boolean happened(LiveGroup group, boolean thaw) throws IOException {
     if (new LiveSwitch(context, group).happened(runners)) {
+      group.replayOldLayers();
       return true;
     }
     group.letAllGo(runners, thaw);
