@@ -22,6 +22,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.export to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.snapshot to
       io.varve.cli,
       io.varve.ops,

@@ -25,10 +25,13 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.vm to
+      io.varve.cli,
+      io.varve.ops,
       io.varve.server,
       io.varve.vm;
 
   uses io.varve.engine.Varve.Factory;
+  uses io.varve.engine.serve.ServerLink;
   uses io.varve.engine.vm.VmLink;
 
   provides io.varve.engine.Varve.Factory with

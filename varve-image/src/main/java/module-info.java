@@ -12,6 +12,7 @@ module io.varve.image {
 
   exports io.varve.image.chain;
   exports io.varve.image.device to
+      io.varve.img,
       io.varve.nbd,
       io.varve.server;
   exports io.varve.image.diff;

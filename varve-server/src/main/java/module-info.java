@@ -27,6 +27,6 @@ module io.varve.server {
   opens io.varve.server.api to
       io.varve.cli;
 
-  provides io.varve.engine.vm.VmLink with
+  provides io.varve.engine.serve.ServerLink with
       io.varve.server.client.ServeLink;
 }

@@ -13,6 +13,8 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVm.Answer;
 import io.varve.image.chain.side.FamilyMap;
@@ -116,9 +118,11 @@ class LiveSnapshotTest {
   void waitsForAServerThatHasJustStarted() throws IOException {
     vm.close();
     bed.withDisk("served", SIZE);
+    DiskHost host = DiskHost.of(bed.varve);
+    host.open(at("served"), new DiskHost.Claim("serve:fake", "nbd", ClientProcess.UNKNOWN)).close();
     try (FakeVm server =
         new FakeVm("server-" + root.getFileName(), bed.varve.disks().path(at("served")))) {
-      server.startAsServer(3);
+      host.register("serve:fake", server.startAsServer(3));
       bed.varve.snapshots().create(at("served"), "one", SnapshotKindChoice.AUTO);
       assertThat(server.file("vda")).isEqualTo(bed.varve.disks().path(at("served")));
     }

@@ -28,6 +28,9 @@ final class Connection implements Runnable, DeviceClient {
 
   private volatile @Nullable Transmission transmission;
 
+  /// The last export of [#openHeld]. Only the connection's thread uses it.
+  private @Nullable Export held;
+
   /// @param deadline ends the connection if the handshake takes too long
   Connection(NbdServer server, long number, PlainWire socket, Peer peer, Future<?> deadline) {
     this.server = server;
@@ -71,9 +74,7 @@ final class Connection implements Runnable, DeviceClient {
         server.opening().lock();
         try {
           Opened opened =
-              all instanceof ClientExports own
-                  ? own.open(name, Connection.this)
-                  : all.open(name, asking);
+              all instanceof ClientExports own ? openHeld(own, name) : all.open(name, asking);
           disk = opened.name();
           return opened;
         } finally {
@@ -81,6 +82,22 @@ final class Connection implements Runnable, DeviceClient {
         }
       }
     };
+  }
+
+  /// A handshake opens its disk once for each option that asks about it. Keeping it open in between
+  /// leaves no moment in which a reconnecting client seems to have left.
+  private Exports.Opened openHeld(ClientExports exports, String name) throws IOException {
+    Exports.Opened opened = exports.open(name, this);
+    hold(opened.export());
+    return new Exports.Opened(opened.name(), new SharedExport(opened.export()));
+  }
+
+  private void hold(@Nullable Export next) throws IOException {
+    Export previous = held;
+    held = next;
+    if (previous != null) {
+      previous.close();
+    }
   }
 
   /// Ends it; its thread notices at once, or when the request that it serves has ended.
@@ -153,6 +170,7 @@ final class Connection implements Runnable, DeviceClient {
       if (open != null) {
         open.export().close();
       }
+      hold(null);
     }
   }
 

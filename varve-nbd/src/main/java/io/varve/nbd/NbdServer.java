@@ -24,7 +24,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Predicate;
 
-/// Offers disks to clients over NBD.
+/// ExportConfig disks to clients over NBD.
 ///
 /// ```java
 /// Exports exports = Exports.one("disk", ChainExport.of(chain));

@@ -2,21 +2,16 @@
 package io.varve.server;
 
 import io.varve.engine.Varve;
-import io.varve.engine.serve.DiskHost;
-import io.varve.engine.serve.GuestHost;
 import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.api.Api;
+import io.varve.server.api.WriterHandlers;
 import io.varve.server.client.ServeLink;
-import io.varve.server.disk.ClientNotes;
-import io.varve.server.disk.DiskOrders;
-import io.varve.server.disk.ExportPlaces;
-import io.varve.server.disk.GuestResets;
-import io.varve.server.disk.GuestReverts;
-import io.varve.server.disk.Offers;
-import io.varve.server.disk.ServedDisks;
+import io.varve.server.disk.DiskService;
+import io.varve.server.disk.ExportManager;
+import io.varve.server.frontend.NbdExports;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,13 +20,11 @@ import java.nio.file.attribute.GroupPrincipal;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A running server: NBD on one unix socket, the API on another.
 public final class DiskServer implements Closeable {
-  private static final String OFFERS = "served";
 
   /// A client waits for a verb that has its disk, and for a disk of many layers to open.
   private static final Duration LONGEST_OPENING = Duration.ofMinutes(5);
@@ -39,35 +32,21 @@ public final class DiskServer implements Closeable {
   /// A thousand clones with several disks each.
   private static final int MOST_CONNECTIONS = 4000;
 
-  private final DiskHost host;
-  private final ExportPlaces places;
+  private final DiskService disks;
   private final NbdServer nbd;
   private final ApiServer api;
   private final Path socket;
   private final Upkeep upkeep;
-  private final ClientNotes clients;
-  private final ServedDisks served;
   private final Locks locks;
 
   private DiskServer(
-      DiskHost host,
-      ExportPlaces places,
-      NbdServer nbd,
-      ApiServer api,
-      Path socket,
-      Upkeep upkeep,
-      ClientNotes clients,
-      ServedDisks served,
-      Locks locks) {
-    this.clients = clients;
-    this.served = served;
-    this.locks = locks;
-    this.upkeep = upkeep;
-    this.host = host;
-    this.places = places;
+      DiskService disks, NbdServer nbd, ApiServer api, Path socket, Upkeep upkeep, Locks locks) {
+    this.disks = disks;
     this.nbd = nbd;
     this.api = api;
     this.socket = socket;
+    this.upkeep = upkeep;
+    this.locks = locks;
   }
 
   /// Serves from now on what was served before.
@@ -106,64 +85,41 @@ public final class DiskServer implements Closeable {
       Locks locks,
       ApiServer api)
       throws IOException {
-    Path socket = options.folder().resolve(ServeLink.SOCKET);
-    Path disks = options.folder().resolve(ServeLink.DISKS);
-    Files.deleteIfExists(disks);
-    DiskHost host = DiskHost.of(varve);
-    Offers offers = Offers.read(options.home().resolve(OFFERS));
+    Path socket = options.folder().resolve(ServeLink.DISKS);
+    Files.deleteIfExists(socket);
+    String address = ServeLink.address(options.folder());
+    DiskService disks =
+        new DiskService(
+            varve,
+            new DiskService.Settings(
+                options.home(), address, socket, options.clock(), options.log()));
     // Before there is a socket: a client that connects at once finds its disk.
     for (String word : options.words()) {
-      ExportPlaces.offer(varve, offers, word);
+      disks.exports().add(word);
     }
-    ClientNotes clients = new ClientNotes(options.folder());
-    clients.awaitLeft();
-    GuestHost guests = GuestHost.of(varve);
-    GuestResets resets = new GuestResets(options.folder());
-    ServedDisks served = new ServedDisks(varve, offers, clients, resets, disks);
-    NbdServer nbd =
-        NbdServer.start(
-            ServerOptions.unix(disks)
-                .withNotices(options.log())
-                .withHandshake(LONGEST_OPENING)
-                .withConnections(MOST_CONNECTIONS),
-            served);
+    NbdServer nbd = null;
     try {
-      letIn(disks, options.group());
-      ExportPlaces places = new ExportPlaces(varve, offers, served, nbd, disks);
-      GuestReverts reverts = new GuestReverts(host, guests, served, resets, clients, nbd, disks);
-      api.start(
-          new Api(
-              socket,
-              varve,
-              served,
-              new DiskOrders(served, nbd),
-              reverts,
-              places,
-              commands,
-              verbs,
-              new Dispatcher(
-                  new Dispatcher.Environment(
-                      () -> varve, options.home(), InstantSource.system(), System.getenv()))));
-      host.announce(address(disks));
+      disks.start();
+      nbd =
+          NbdServer.start(
+              ServerOptions.unix(socket)
+                  .withNotices(options.log())
+                  .withHandshake(LONGEST_OPENING)
+                  .withConnections(MOST_CONNECTIONS),
+              new NbdExports(disks));
+      letIn(socket, options.group());
+      Dispatcher dispatcher =
+          new Dispatcher(
+              new Dispatcher.Environment(
+                  () -> varve, options.home(), options.clock(), System.getenv()));
+      WriterHandlers.register(dispatcher.handlers(), disks.writer());
+      api.start(new Api(varve, disks, commands, verbs, dispatcher));
       return new DiskServer(
-          host,
-          places,
-          nbd,
-          api,
-          disks,
-          Upkeep.start(served, places, reverts, verbs, options),
-          clients,
-          served,
-          locks);
+          disks, nbd, api, socket, Upkeep.start(disks, verbs, options.log()), locks);
     } catch (IOException | RuntimeException e) {
-      nbd.close();
+      disks.stop(nbd == null ? () -> {} : nbd);
       throw e;
     }
-  }
-
-  /// Where other programs reach the server that has this socket for its clients.
-  private static String address(Path disks) {
-    return ServeLink.SCHEME + ":" + disks.resolveSibling(ServeLink.SOCKET);
   }
 
   private static void letIn(Path disks, @Nullable String group) throws IOException {
@@ -200,13 +156,17 @@ public final class DiskServer implements Closeable {
   }
 
   /// What is served.
-  public ExportPlaces places() {
-    return places;
+  public ExportManager exports() {
+    return disks.exports();
+  }
+
+  DiskService disks() {
+    return disks;
   }
 
   /// Runs the jobs that are due, without waiting for [Upkeep].
   void runJobs(Consumer<String> log) {
-    served.runJobs(log);
+    disks.runJobs(log);
   }
 
   /// Where NBD clients connect.
@@ -227,14 +187,9 @@ public final class DiskServer implements Closeable {
   @Override
   public void close() throws IOException {
     upkeep.end();
-    clients.serverEnds();
     try (locks;
         api) {
-      nbd.close();
-      served.letPlacesGo();
-      if (!clients.isAnyLeft()) {
-        host.announce(null);
-      }
+      disks.stop(nbd);
     }
   }
 }

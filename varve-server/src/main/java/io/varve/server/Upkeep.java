@@ -1,86 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
-import io.varve.server.disk.ExportPlaces;
-import io.varve.server.disk.GuestReverts;
-import io.varve.server.disk.ServedDisks;
+import io.varve.server.disk.DiskService;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
+/// The server's background threads: jobs, revocations, and the recovery of disks and guests.
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
-/// What the server does without being asked: it runs the jobs that wait on layers of served disks,
-/// resets, resumes or thaws guests that a killed program has left.
 final class Upkeep {
-  private static final Duration JOBS = Duration.ofSeconds(2);
-  private static final Duration ALIVE = Duration.ofMillis(250);
+  private static final Duration PERIOD = Duration.ofSeconds(2);
+  private static final Duration REVOCATION_PERIOD = Duration.ofMillis(500);
+
+  /// How long the start waits for awaited disks to open. Another process may hold one for long.
+  private static final Duration MAX_START = Duration.ofSeconds(3);
 
   private final CountDownLatch ending = new CountDownLatch(1);
-
-  /// For the disks of guests that may come back. A verb of another program, may hold one for long.
-  private static final Duration LONGEST_START = Duration.ofSeconds(3);
-
-  private final CompletableFuture<Boolean> begun = new CompletableFuture<>();
-  private final ServedDisks disks;
-  private final ExportPlaces places;
-  private final GuestReverts reverts;
+  private final CompletableFuture<Boolean> started = new CompletableFuture<>();
+  private final DiskService disks;
   private final RunningVerbs verbs;
-  private final ServeOptions options;
+  private final Consumer<String> log;
   private final Thread jobs = Thread.ofPlatform().daemon().name("jobs").unstarted(this::runJobs);
   private final Thread guests =
-      Thread.ofPlatform().daemon().name("guests").unstarted(this::seeToGuests);
+      Thread.ofPlatform().daemon().name("guests").unstarted(this::recoverGuests);
 
-  private Upkeep(
-      ServedDisks disks,
-      ExportPlaces places,
-      GuestReverts reverts,
-      RunningVerbs verbs,
-      ServeOptions options) {
+  private Upkeep(DiskService disks, RunningVerbs verbs, Consumer<String> log) {
     this.disks = disks;
-    this.places = places;
-    this.reverts = reverts;
     this.verbs = verbs;
-    this.options = options;
+    this.log = log;
   }
 
-  static Upkeep start(
-      ServedDisks disks,
-      ExportPlaces places,
-      GuestReverts reverts,
-      RunningVerbs verbs,
-      ServeOptions options) {
-    Upkeep upkeep = new Upkeep(disks, places, reverts, verbs, options);
-    Thread.ofPlatform().daemon().name("alive").start(() -> upkeep.each(ALIVE, disks::forgetAbsent));
+  static Upkeep start(DiskService disks, RunningVerbs verbs, Consumer<String> log) {
+    Upkeep upkeep = new Upkeep(disks, verbs, log);
+    Thread.ofPlatform()
+        .daemon()
+        .name("attachments")
+        .start(() -> upkeep.every(REVOCATION_PERIOD, disks::pollRevocations));
     upkeep.guests.start();
     upkeep.jobs.start();
-    upkeep.begun.completeOnTimeout(false, LONGEST_START.toMillis(), TimeUnit.MILLISECONDS).join();
+    upkeep.started.completeOnTimeout(false, MAX_START.toMillis(), TimeUnit.MILLISECONDS).join();
     return upkeep;
   }
 
-  private void seeToGuests() {
-    attempt(disks::keepPlaces);
-    begun.complete(true);
-    each(
-        JOBS,
+  private void recoverGuests() {
+    attempt(disks::reconcile);
+    started.complete(true);
+    attempt(disks::removeOrphanedLogs);
+    every(
+        PERIOD,
         () -> {
-          attempt(places::watchFormerClients);
-          attempt(() -> reverts.finishLeft(options.log()));
-          attempt(disks::keepPlaces);
-          attempt(() -> reverts.resumePaused(options.log()));
-          reverts.thawLeft(options.log());
+          attempt(disks::finishReverts);
+          attempt(disks::reconcile);
+          attempt(disks::resumePaused);
+          disks.thawAbandoned();
         });
   }
 
   private void runJobs() {
-    // A job goes on with the next run.
+    // A cancelled job resumes on its next run.
     verbs.listen((_, _, _) -> {
       if (ending.getCount() == 0) {
         throw new CancellationException();
       }
     });
-    each(JOBS, () -> disks.runJobs(options.log()));
+    every(PERIOD, () -> disks.runJobs(log));
   }
 
   private interface Work {
@@ -91,27 +77,27 @@ final class Upkeep {
     try {
       work.run();
     } catch (IOException | RuntimeException e) {
-      options.log().accept("upkeep: " + e);
+      log.accept("upkeep: " + e);
     }
   }
 
-  private void each(Duration pause, Work work) {
+  private void every(Duration period, Work work) {
     try {
-      while (!ending.await(pause.toMillis(), TimeUnit.MILLISECONDS)) {
+      while (!ending.await(period.toMillis(), TimeUnit.MILLISECONDS)) {
         attempt(work);
       }
     } catch (InterruptedException _) {
-      // Nobody does that.
+      Thread.currentThread().interrupt();
     }
   }
 
-  /// Returns when no job runs any more.
+  /// Returns when no job is running.
   void end() {
     ending.countDown();
     try {
       jobs.join();
-      // A monitor that hangs must not keep the server from flushing.
-      guests.join(JOBS.toMillis());
+      // A hanging monitor must not keep the server from flushing.
+      guests.join(PERIOD.toMillis());
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }

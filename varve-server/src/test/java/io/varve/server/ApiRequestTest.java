@@ -4,7 +4,8 @@ package io.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.server.client.RunningServer;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportControl;
 import io.varve.server.client.ServeLink;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -26,7 +27,7 @@ class ApiRequestTest {
       String[][] wrong = {
         {"POST", "/api/v1/exports", "{"},
         {"POST", "/api/v1/exports", "[]"},
-        {"POST", "/api/v1/exports", "{\"disk\":7}"},
+        {"POST", "/api/v1/exports", "{\"disk\":[7]}"},
         {"POST", "/api/v1/exports", "{\"disk\":\"../../x\"}"},
         {"POST", "/api/v1/exports", " ".repeat(2 << 20) + "{}"},
         {"POST", "/api/v1/exports", "[".repeat(100_000)},
@@ -51,15 +52,15 @@ class ApiRequestTest {
   @Test
   void detachesWhatWasAttachedByAnyOfItsNames() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", 1 << 20).withDisk("b", 1 << 20)) {
-      RunningServer running = RunningServer.of(bed.verbs);
+      ExportControl running = DiskHost.of(bed.verbs).exports();
       running.detach("a", false);
       running.detach("p/b", false);
-      assertThat(running.exports()).isEmpty();
+      assertThat(running.list()).isEmpty();
       for (String word : List.of("p", "a*", "?", "p/?")) {
-        bed.server.places().offer(word);
-        assertThat(running.exports()).as(word).isNotEmpty();
+        bed.server.exports().add(word);
+        assertThat(running.list()).as(word).isNotEmpty();
         running.detach(word, false);
-        assertThat(running.exports()).as(word).isEmpty();
+        assertThat(running.list()).as(word).isEmpty();
       }
       assertThatThrownBy(() -> running.detach("x*", false)).hasMessageContaining("'x*'");
     }
@@ -89,7 +90,7 @@ class ApiRequestTest {
         assertThat(bed.call("POST", "/api/v1/exports", body).body())
             .containsPattern("\"invalid JSON: see line 1, column \\d+\"");
       }
-      for (String body : List.of("[".repeat(2000), "9".repeat(30))) {
+      for (String body : List.of("[".repeat(2000), "9".repeat(3000))) {
         assertThat(bed.call("POST", "/api/v1/exports", body).body())
             .contains("too deep, or has a value that is too large");
       }

@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.DiskHost;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
-import io.varve.server.client.RunningServer;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,7 +51,7 @@ class ForcedDetachIT {
   private void lose() throws IOException {
     NbdClient client = connect("p/a");
     client.write(0, ByteBuffer.wrap(new byte[] {1}));
-    bed.server.places().detach("p/a", true);
+    bed.server.exports().detach("p/a", true);
     try {
       client.close();
     } catch (IOException _) {
@@ -80,7 +80,7 @@ class ForcedDetachIT {
         bed.verbs.disks().create("p", "a", DiskSpec.of(SIZE));
       }
     }
-    assertThat(RunningServer.of(bed.verbs).attach("p/a").refused())
+    assertThat(DiskHost.of(bed.verbs).exports().attach("p/a").refused())
         .containsExactly(ProcessHandle.current().pid());
     assertRefused("p/a");
     bed.end();
@@ -95,7 +95,7 @@ class ForcedDetachIT {
     try (NbdClient _ = connect("p/b")) {
       lose();
       bed.verbs.snapshots().revert(at("a@s"), null);
-      bed.server.places().attach("p/a");
+      bed.server.exports().attach("p/a");
       for (int i = 0; i < 2; i++) {
         try (NbdShell other = new NbdShell(bed.uri("p/a"))) {
           other.run("write 64k 4k");
@@ -108,7 +108,7 @@ class ForcedDetachIT {
   @Test
   void anUnchangedDiskComesBackAndMayThenBeLeftInOrder() throws IOException {
     lose();
-    bed.server.places().attach("p/a");
+    bed.server.exports().attach("p/a");
     connect("p/a").close();
     ServerBed.awaitNoClient(bed.server);
     bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
@@ -121,12 +121,11 @@ class ForcedDetachIT {
       guest.run("read 0 4k");
       bed.end();
       try (DiskServer next = bed.serving()) {
-        bed.call("POST", "/api/v1/open-disks/keep", "{\"disks\":[\"p/a\"]}");
-        next.places().detach("p/a", true);
+        next.exports().detach("p/a", true);
         bed.verbs.snapshots().revert(at("a@s"), null);
-        assertThat(next.places().refused("p/a")).hasSize(1);
+        assertThat(next.exports().attach("p/a").refused()).hasSize(1);
         guest.end();
-        assertThat(next.places().refused("p/a")).isEmpty();
+        assertThat(next.exports().attach("p/a").refused()).isEmpty();
       }
     }
   }
@@ -134,7 +133,7 @@ class ForcedDetachIT {
   @Test
   void anUnchangedDiskWaitsForItsIdleGuestThroughASnapshot() throws IOException {
     lose();
-    bed.server.places().attach("p/a");
+    bed.server.exports().attach("p/a");
 
     bed.verbs.snapshots().create(at("a"), "hourly", SnapshotKindChoice.AUTO);
 

@@ -10,11 +10,14 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.HeldDisk;
+import io.varve.server.client.ServeLink;
 import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -135,17 +138,24 @@ class JobSafeguardsIT {
             Varve.open(
                 config().withClock(clock).withSteps(before("claim", () -> claimed.set(true))));
         Varve opener = Varve.open(config().withPause(_ -> release()))) {
-      whileHeld(() -> runner.jobs().run(job), () -> DiskHost.of(opener).open(at("c")).close());
+      whileHeld(
+          () -> runner.jobs().run(job), () -> DiskHost.of(opener).open(at("c"), claim()).close());
     }
+  }
+
+  private DiskHost.Claim claim() {
+    return new DiskHost.Claim(ServeLink.address(bed.sockets), "nbd", ClientProcess.UNKNOWN);
   }
 
   @Test
   void aFamilyWithAnAwaitedClientIsLeftAlone() throws IOException {
+    // The server cannot reopen the awaited disk while it is held here.
+    HeldDisk awaited = DiskHost.of(bed.verbs).open(at("a"), claim());
     try (DiskServer server = bed.serving("p/c")) {
-      Path note = Files.createFile(bed.sockets.resolve(bed.key("a") + DiskHost.CLIENTS));
       runJobs(server);
       assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.QUEUED);
-      Files.delete(note);
+      Attachments.of(bed.verbs).release(awaited.attachment());
+      awaited.close();
       runJobs(server);
       assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.DONE);
     }

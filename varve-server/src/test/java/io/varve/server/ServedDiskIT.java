@@ -15,11 +15,11 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.serve.Attachments;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
-import io.varve.server.client.RunningServer;
 import io.varve.server.client.ServeLink;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -48,10 +48,10 @@ class ServedDiskIT {
       try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
         client.run("write -P 7 64k 64k");
         client.run("read -P 7 64k 64k");
-        assertThat(RunningServer.gives(bed.verbs, "p/a")).isTrue();
+        assertThat(Attachments.of(bed.verbs).isAttached(at("p/a"))).isTrue();
       }
       assertThat(bed.read("a", 65536)).isEqualTo(7);
-      assertThat(RunningServer.gives(bed.verbs, "p/a")).isFalse();
+      assertThat(Attachments.of(bed.verbs).isAttached(at("p/a"))).isFalse();
       QemuTools.require().check(bed.verbs.disks().path(at("a")));
     }
   }
@@ -202,14 +202,14 @@ class ServedDiskIT {
   void theLastWordThatServesADiskInUseStays() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
         NbdShell client = new NbdShell(bed.uri("p/a"))) {
-      bed.server.places().offer("p");
-      assertThatThrownBy(() -> bed.server.places().detach("a", true))
+      bed.server.exports().add("p");
+      assertThatThrownBy(() -> bed.server.exports().detach("a", true))
           .isInstanceOf(BusyException.class)
           .hasMessageContaining("also served by: p")
           .hasMessageContaining("varve detach p, then varve detach p/a --force");
-      assertThat(bed.server.places().detach("a", false)).containsExactly("p");
+      assertThat(bed.server.exports().detach("a", false)).containsExactly("p");
       client.run("write -P 1 0 64k");
-      assertThatThrownBy(() -> bed.server.places().detach("p", false))
+      assertThatThrownBy(() -> bed.server.exports().detach("p", false))
           .isInstanceOf(BusyException.class)
           .hasMessageContaining("a client has 'p/a' open");
       client.run("read -P 1 0 64k");
@@ -246,10 +246,10 @@ class ServedDiskIT {
           .isInstanceOfSatisfying(
               RefusedException.class,
               e -> assertThat(e.cure()).contains("varve detach p/a --vm VM --live"));
-      bed.server.places().detach("p/a", true);
+      bed.server.exports().detach("p/a", true);
       bed.verbs.snapshots().revert(at("a@s"), null);
       bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
-      bed.server.places().attach("p/a");
+      bed.server.exports().attach("p/a");
       try (NbdShell again = new NbdShell(bed.uri("p/a"))) {
         again.run("read -P 1 0 64k");
         again.run("read -P 0 %d 64k".formatted(SIZE));

@@ -42,8 +42,8 @@ class ServedJobsIT {
     }
     bed.verbs.snapshots().create(at("a"), "base", SnapshotKindChoice.AUTO);
     bed.verbs.clones().fast(at("a@base"), "c");
-    bed.server.places().attach("p/c");
-    bed.server.places().detach("p/a", true);
+    bed.server.exports().attach("p/c");
+    bed.server.exports().detach("p/a", true);
     bed.end();
     server = new ServerProcess(bed.home, bed.sockets);
   }

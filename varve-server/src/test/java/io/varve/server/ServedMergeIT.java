@@ -15,7 +15,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.StoreReserve;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.Attachments;
 import io.varve.image.storage.StoreProbe;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
@@ -190,7 +190,7 @@ class ServedMergeIT {
   void aLayerThatStaysGetsAJobOnlyIfTheUserAsksOrNoNewLayerIsNeeded() throws Exception {
     bed.verbs.snapshots().create(at("a"), "base", SnapshotKindChoice.AUTO);
     bed.verbs.clones().fast(at("a@base"), "b");
-    bed.server.places().attach("p/b");
+    bed.server.exports().attach("p/b");
     try (NbdShell a = new NbdShell(bed.uri("p/a"));
         NbdShell _ = new NbdShell(bed.uri("p/b"))) {
       write(a, "-P 1 0 4M");
@@ -271,7 +271,7 @@ class ServedMergeIT {
       bed.end();
     }
     // The client has left for good.
-    Files.deleteIfExists(bed.sockets.resolve(bed.key("a") + DiskHost.CLIENTS));
+    Attachments.of(bed.verbs).list(at("a")).forEach(Attachments.of(bed.verbs)::release);
     bed.verbs.jobs().runAll("p");
     assertThat(depth("a")).isEqualTo(1);
   }

@@ -121,13 +121,13 @@ final class ServerBed implements AutoCloseable {
 
   ServerBed withDisk(String name, long size) throws IOException {
     verbs.disks().create("p", name, DiskSpec.of(size));
-    server.places().attach("p/" + name);
+    server.exports().attach("p/" + name);
     return this;
   }
 
   /// The server notices the end of a client a moment after it.
   static void awaitNoClient(DiskServer server) {
-    for (int i = 0; server.places().list().stream().anyMatch(each -> each.clients() > 0); i++) {
+    for (int i = 0; server.exports().list().stream().anyMatch(each -> each.clients() > 0); i++) {
       assertThat(i).isLessThan(3000);
       LockSupport.parkNanos(10_000_000);
     }

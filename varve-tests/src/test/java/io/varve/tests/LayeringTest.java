@@ -69,6 +69,7 @@ class LayeringTest {
           ".journal",
           ".state",
           ".tree",
+          ".attach",
           ".vm",
           ".job",
           ".open",

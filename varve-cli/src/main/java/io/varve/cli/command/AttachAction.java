@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.RefusedException;
-import io.varve.engine.VarveException;
-import io.varve.engine.serve.DiskHost;
-import io.varve.server.client.RunningServer;
-import java.util.List;
-import java.util.function.Consumer;
+import io.varve.api.export.AttachDisk;
+import io.varve.api.export.AttachedDisk;
+import io.varve.api.export.ExportOperations;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -50,92 +46,13 @@ final class AttachAction extends Action {
 
   @Override
   void run(Session session) {
-    if (vm != null && disk.contains("@")) {
-      throw new UsageException(
-          "--vm takes a disk, not a snapshot", "omit --vm and use the printed options");
-    }
-    requireVm(live, vm);
-    RunningServer server = RunningServer.of(session.varve());
-    attach(server, disk, export -> use(session, server, export));
-  }
-
-  /// Exports a disk and runs an action. If the action fails, a new export is removed again.
-  static void attach(RunningServer server, String disk, Consumer<RunningServer.Export> action) {
-    List<String> before = server.exports().stream().map(RunningServer.Export::disk).toList();
-    RunningServer.Export export = server.attach(disk);
-    try {
-      action.accept(export);
-    } catch (VarveException e) {
-      if (!before.contains(export.disk())) {
-        try {
-          server.detach(export.disk(), false);
-        } catch (VarveException second) {
-          throw new RefusedException(
-              e.code(),
-              "%s; %s stays exported: %s".formatted(e.reason(), export.disk(), second.reason()),
-              e.cure(),
-              e);
-        }
-      }
-      throw e;
-    }
-  }
-
-  private void use(Session session, RunningServer server, RunningServer.Export export) {
-    for (long process : export.refused()) {
+    AttachedDisk result = session.call(ExportOperations.ATTACH, new AttachDisk(disk, vm, live));
+    for (long process : result.refused()) {
       session.note(
-          "! process %d cannot reconnect: the disk has changed since 'detach --force'. Stop that process and start its VM again"
+          "! process %d cannot reconnect: the disk has changed since it was disconnected. Stop that process and start its VM again"
               .formatted(process));
     }
-    AttachText text = new AttachText(export);
-    Shapes.Shape shape =
-        Shapes.shape()
-            .with("disk", export.disk())
-            .with("uri", export.uri())
-            .with("socket", export.socket())
-            .with("writable", export.writable())
-            .with("refused", export.refused())
-            .with("qemu", text.qemu())
-            .with("libvirt", text.libvirt());
-    if (vm == null) {
-      session.answer(shape, lines(export, text));
-      return;
-    }
-    if (live) {
-      DiskHost.Given given = server.give(session.varve(), vm, export.disk());
-      session.answer(
-          shape
-              .with("vm", vm)
-              .with("device", given.device())
-              .with("live", given.now())
-              .with("reason", given.why()),
-          AttachText.given(vm, export.disk(), given));
-      return;
-    }
-    RunningServer.Defined defined = server.define(session.varve(), vm, export.disk(), true);
-    session.answer(
-        shape.with("vm", vm).with("device", defined.device()),
-        AttachText.defined(vm, export.disk(), defined));
-  }
-
-  /// Shared with `detach`.
-  static void requireVm(boolean live, @Nullable String vm) {
-    if (live && vm == null) {
-      throw new UsageException("--live needs a VM", "add --vm VM");
-    }
-  }
-
-  private static List<String> lines(RunningServer.Export export, AttachText text) {
-    return String.join(
-            "\n",
-            export.uri(),
-            "",
-            "QEMU:",
-            "  " + String.join(" \\\n  ", text.qemu()),
-            "",
-            "libvirt, in <devices>:",
-            text.libvirt().indent(2))
-        .lines()
-        .toList();
+    AttachText text = new AttachText(result);
+    session.answer(result, vm == null ? text.settings() : live ? text.plugged() : text.defined(vm));
   }
 }

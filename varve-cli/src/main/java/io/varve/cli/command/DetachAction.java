@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.NotFoundException;
-import io.varve.engine.serve.DiskHost;
+import io.varve.api.export.DetachDisk;
+import io.varve.api.export.DetachWord;
+import io.varve.api.export.DetachedDisk;
+import io.varve.api.export.ExportOperations;
 import io.varve.image.words.ShellWord;
-import io.varve.server.client.RunningServer;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -21,11 +21,12 @@ import picocli.CommandLine.Parameters;
       "The disk is unchanged, and VMs can open its file again. The command fails if a",
       "client is connected, unless you pass --force.",
       "",
-      "A disk stays exported while its pool or a matching pattern is served. Its",
-      "clients then stay connected and --force fails; detach the pool or pattern first.",
+      "--force revokes the disk's attachment. It works from any host that shares the",
+      "pool, and without a running server. A VM gets the disk back only after 'attach',",
+      "and only if the disk is unchanged. After any change, including a snapshot, stop",
+      "the VM and start it again.",
       "",
-      "After --force, a VM can reconnect only if the disk is unchanged. After any",
-      "change, including a snapshot, stop the VM and start it again.",
+      "A disk stays exported while its pool or a matching pattern is served.",
       "",
       "With --vm, the VM's definition names the disk's file again, with the settings",
       "that it had before 'attach'. This also works if the disk is already detached or",
@@ -51,43 +52,36 @@ final class DetachAction extends Action {
 
   @Override
   void run(Session session) {
-    AttachAction.requireVm(live, vm);
-    if (vm != null && live) {
-      unplug(session, RunningServer.of(session.varve()), vm);
+    int slash = disk.indexOf('/');
+    DetachedDisk result =
+        slash < 0
+            ? session.call(ExportOperations.DETACH_WORD, new DetachWord(disk, force, vm, live))
+            : session.call(
+                ExportOperations.DETACH,
+                new DetachDisk(
+                    disk.substring(0, slash), disk.substring(slash + 1), force, vm, live));
+    if (live) {
+      session.answer(result, unplugged(result), detached(result));
       return;
     }
-    List<String> servedBy = List.of();
-    NotFoundException notExported = null;
-    try {
-      servedBy = RunningServer.of(session.varve()).detach(disk, force);
-    } catch (NotFoundException e) {
-      // The definition may name an export that is gone, and the VM cannot start until that is
-      // fixed.
-      notExported = e;
-    }
-    RunningServer.Defined defined =
-        vm == null ? null : RunningServer.restore(session.varve(), vm, disk);
-    if (notExported != null && (defined == null || defined.device() == null)) {
-      throw notExported;
-    }
-    Shapes.Shape shape = Shapes.shape().with("disk", disk).with("servedBy", servedBy);
-    List<String> lines = new ArrayList<>();
-    lines.add(notExported == null ? detached(servedBy) : notExported.reason());
-    if (defined != null) {
-      shape.with("vm", vm).with("device", defined.device());
-      lines.add(line(defined));
-    }
-    session.answer(shape, lines);
-    if (!servedBy.isEmpty()) {
-      session.note(stillServed(servedBy));
-    } else if (force && notExported == null) {
+    session.answer(
+        result,
+        vm == null ? List.of(detached(result)) : List.of(detached(result), restored(result)));
+    if (!result.servedBy().isEmpty()) {
+      session.note(stillServed(result.servedBy()));
+    } else if (force && result.notExported() == null) {
       session.note("! if the disk changes or gets a snapshot, its VM must be restarted");
     }
   }
 
-  private String detached(List<String> servedBy) {
+  private String detached(DetachedDisk result) {
+    if (result.notExported() != null) {
+      return result.notExported();
+    }
+    List<String> servedBy = result.servedBy();
     return "detached "
         + disk
+        + (result.revokedOn() == null ? "" : " from host " + result.revokedOn())
         + (servedBy.isEmpty() ? "" : "; still served by: " + String.join(", ", servedBy));
   }
 
@@ -98,36 +92,17 @@ final class DetachAction extends Action {
             .collect(Collectors.joining(", "));
   }
 
-  private String line(RunningServer.Defined defined) {
-    return defined.device() == null
+  private String restored(DetachedDisk result) {
+    return result.device() == null
         ? "VM %s did not have it from the server and is unchanged".formatted(vm)
-        : "VM %s opens its file as %s%s".formatted(vm, defined.device(), AttachText.when(defined));
+        : "VM %s opens its file as %s%s"
+            .formatted(vm, result.device(), AttachText.when(result.restartNeeded()));
   }
 
-  private void unplug(Session session, RunningServer server, String from) {
-    DiskHost.Taken taken = server.take(session.varve(), from, disk);
-    String device = taken.device() == null ? taken.defined() : taken.device();
-    Shapes.Shape shape = Shapes.shape().with("disk", disk);
-    List<String> lines = new ArrayList<>();
-    lines.add(
-        device == null
-            ? "VM %s did not have it and is unchanged".formatted(from)
-            : "removed from VM %s; it was %s%s"
-                .formatted(from, device, taken.device() == null ? "" : " (unplugged)"));
-    List<String> servedBy = List.of();
-    try {
-      servedBy = server.detach(disk, force);
-      lines.add(detached(servedBy));
-    } catch (NotFoundException e) {
-      // The VM no longer has the disk, which is all that was asked for.
-      lines.add(e.reason());
-    }
-    session.answer(
-        shape
-            .with("servedBy", servedBy)
-            .with("vm", from)
-            .with("device", device)
-            .with("live", taken.device() != null),
-        lines);
+  private String unplugged(DetachedDisk result) {
+    return result.device() == null
+        ? "VM %s did not have it and is unchanged".formatted(vm)
+        : "removed from VM %s; it was %s%s"
+            .formatted(vm, result.device(), result.live() ? " (unplugged)" : "");
   }
 }

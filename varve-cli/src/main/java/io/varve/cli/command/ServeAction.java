@@ -78,7 +78,7 @@ final class ServeAction extends Action {
       log(
           session,
           // Scripts wait for the word "serves".
-          "serves %s at %s".formatted(Count.of(server.places().list().size(), "disk"), sockets));
+          "serves %s at %s".formatted(Count.of(server.exports().list().size(), "disk"), sockets));
       server.ready();
       asked.await();
       log(session, "stopping");

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
+import io.varve.api.export.AttachDisk;
+import io.varve.api.export.ExportOperations;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.NotFoundException;
-import io.varve.engine.VarveException;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.image.words.ShellWord;
-import io.varve.server.client.RunningServer;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -93,14 +94,13 @@ final class VmClone extends Action {
     for (CloneOutcome made : clone.disks()) {
       String disk = made.disk().address();
       try {
-        RunningServer server = RunningServer.of(session.varve());
-        AttachAction.attach(
-            server, disk, export -> server.define(session.varve(), clone.name(), disk, true));
-      } catch (VarveException e) {
+        session.call(ExportOperations.ATTACH, new AttachDisk(disk, clone.name(), false));
+      } catch (ApiException e) {
         all = false;
         warnings.add(
             "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s"
-                .formatted(disk, e.reason(), ShellWord.of(disk), ShellWord.of(clone.name())));
+                .formatted(
+                    disk, e.problem().detail(), ShellWord.of(disk), ShellWord.of(clone.name())));
       }
     }
     return all;

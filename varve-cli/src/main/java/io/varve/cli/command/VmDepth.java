@@ -3,7 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskView;
-import io.varve.server.client.RunningServer;
+import io.varve.engine.serve.Attachments;
 
 /// Warns of disks with many layers whose VM's QEMU opens each of them. Varve itself, and so its
 /// server, reads a disk of any depth as one layer.
@@ -15,7 +15,8 @@ final class VmDepth {
 
   /// Tells on standard error that a disk got deeper than is good for its VM.
   static void note(Session session, DiskView disk) {
-    if (isDeep(session, disk) && !RunningServer.gives(session.varve(), disk.address())) {
+    if (isDeep(session, disk)
+        && !Attachments.of(session.varve()).isAttached(DiskAddress.parse(disk.address()))) {
       tell(session, disk);
     }
   }
@@ -43,7 +44,8 @@ final class VmDepth {
   /// As above, if the snapshot was taken beside a running VM; else what holds for disks at rest.
   static void noteAfter(Session session, DiskAddress snapshot, DiskView disk) {
     // A look for the VM of a snapshot reads what is kept of each state in all pools.
-    if (!isDeep(session, disk) || RunningServer.gives(session.varve(), disk.address())) {
+    if (!isDeep(session, disk)
+        || Attachments.of(session.varve()).isAttached(DiskAddress.parse(disk.address()))) {
       return;
     }
     if (session.varve().vms().stateOf(snapshot).isPresent()) {

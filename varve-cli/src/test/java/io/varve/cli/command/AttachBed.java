@@ -52,7 +52,7 @@ final class AttachBed implements AutoCloseable {
 
   /// As `varve serve WORD` does.
   void offer(String word) throws IOException {
-    server.places().offer(word);
+    server.exports().add(word);
   }
 
   void endServer() throws IOException {

@@ -11,12 +11,13 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.JobWindow;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportControl;
 import io.varve.server.Commands;
 import io.varve.server.DiskServer;
 import io.varve.server.RunningVerbs;
 import io.varve.server.ServeOptions;
 import io.varve.server.client.JsonText;
-import io.varve.server.client.RunningServer;
 import io.varve.server.client.ServeLink;
 import io.varve.server.client.ServerCall;
 import java.io.IOException;
@@ -226,12 +227,12 @@ class InsideCommandsTest {
 
   @Test
   void aWordThatWasAttachedIsDetachedAsItIsTyped() throws IOException {
-    RunningServer running = RunningServer.of(varve);
+    ExportControl running = DiskHost.of(varve).exports();
     running.attach("a");
-    server.places().offer("p");
-    server.places().offer("p/a?*");
+    server.exports().add("p");
+    server.exports().add("p/a?*");
     assertThat(running.detach("a", false)).containsExactly("p");
-    assertThat(running.exports()).hasSize(1);
+    assertThat(running.list()).hasSize(1);
     assertThatThrownBy(() -> running.detach("a", false))
         .isInstanceOf(NotFoundException.class)
         .hasMessageContaining("'p/a' was not attached by that name")
@@ -239,7 +240,7 @@ class InsideCommandsTest {
     assertThatThrownBy(() -> running.attach("p/*")).hasMessageContaining("varve serve 'p/*'");
     assertThat(running.detach("p/a?*", false)).isEmpty();
     assertThat(running.detach("p", false)).isEmpty();
-    assertThat(running.exports()).isEmpty();
+    assertThat(running.list()).isEmpty();
   }
 
   @Test

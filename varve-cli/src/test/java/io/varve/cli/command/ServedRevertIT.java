@@ -14,6 +14,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.serve.Attachments;
 import io.varve.server.RunningVerbs;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
@@ -133,10 +134,9 @@ class ServedRevertIT {
   }
 
   /// The guest is about to stand, or stands.
-  private boolean isGuestTaken() throws IOException {
-    try (var files = Files.newDirectoryStream(sockets, "*.reset")) {
-      return files.iterator().hasNext();
-    }
+  private boolean isGuestTaken() {
+    return Attachments.of(varve).list(DiskAddress.parse("p/a")).stream()
+        .anyMatch(row -> row.reset() != null);
   }
 
   private long numbers(String snapshot) throws IOException {

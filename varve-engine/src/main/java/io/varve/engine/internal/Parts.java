@@ -57,9 +57,9 @@ import io.varve.engine.internal.verb.UnregisterImage;
 import io.varve.engine.internal.verb.WithdrawDisk;
 import io.varve.engine.internal.vm.ChainRefresh;
 import io.varve.engine.internal.vm.Definitions;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.VmBook;
-import io.varve.engine.internal.vm.WaitingClients;
 import java.util.List;
 
 /// The engine's parts, put together once.
@@ -110,24 +110,29 @@ public record Parts(
 
   public static Parts of(Context context) {
     return of(
-        context, new OpenSessions(context), new LayerSpaces(context::now, context.config().home()));
+        context,
+        new OpenSessions(context),
+        new LayerSpaces(context::now, context.config().home()),
+        new DiskWriters(context));
   }
 
   /// The same engine for another context: it shares the open chains and the caches.
   public Parts with(Context other) {
-    return of(other, sessions, spaces);
+    return of(other, sessions, spaces, runners.writers().with(other));
   }
 
-  private static Parts of(Context context, OpenSessions sessions, LayerSpaces spaces) {
+  private static Parts of(
+      Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
     Runners runners =
-        new Runners(new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context));
-    WaitingClients waiting = new WaitingClients(runners);
+        new Runners(
+            new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context), writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, runners);
     JobRunner jobs =
-        new JobRunner(context, journal, new ChainRefresh(context, runners, definitions));
-    Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners, waiting);
+        new JobRunner(
+            context, journal, new ChainRefresh(context, runners, definitions), runners.writers());
+    Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners.writers());
     Sources sources = new Sources(context, sessions);
     DiskViews diskViews = new DiskViews(context, spaces);
     MergeQueue queue = new MergeQueue(context);

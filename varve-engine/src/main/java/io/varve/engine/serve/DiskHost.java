@@ -14,11 +14,6 @@ import org.jspecify.annotations.Nullable;
 /// What an engine offers to the program that serves its disks. Any thread; throws
 /// [io.varve.engine.VarveException].
 public interface DiskHost {
-  /// The server has a file beside its socket for each disk that a client may write to: the id of
-  /// the disk, and this. Its first line is the boot of the host. With no further line the disk is
-  /// closed, and a VM may come back to it.
-  String CLIENTS = ".about";
-
   /// The name of the socket for clients, beside that of the API.
   String NBD_SOCKET = "nbd.sock";
 
@@ -42,18 +37,40 @@ public interface DiskHost {
 
   /// @param address with its pool
   /// @param key the id of the disk, and `@` and the name for a snapshot
-  record Known(DiskAddress address, String key) {}
+  record Known(DiskAddress address, String key, UUID pool) {}
 
   /// The files that disks write to, as their pools have them noted. No file is looked at.
   List<Path> files(List<DiskAddress> disks);
 
-  /// Opens a disk for writing, or a snapshot for reading. Its file is locked as by a VM until the
-  /// disk is closed.
-  HeldDisk open(DiskAddress source);
+  /// Who opens a disk for writing.
+  ///
+  /// @param server its address
+  /// @param client the connecting process; null to continue an existing attachment only
+  record Claim(String server, String protocol, @Nullable ClientProcess client) {}
 
-  /// Replays the unflushed writes of a crashed server, or gives them up if this process cannot.
-  /// Returns true if it gave them up. The disk must be closed.
-  boolean discardPendingWrites(DiskAddress disk);
+  /// Attaches a disk and opens it for writing, or opens a snapshot for reading. It holds QEMU's
+  /// image locks until it is closed.
+  ///
+  /// @throws io.varve.engine.BusyException if another server has attached the disk
+  HeldDisk open(DiskAddress source, Claim claim);
+
+  /// Opens a snapshot for reading, which needs no attachment.
+  default HeldDisk open(DiskAddress snapshot) {
+    return open(snapshot, new Claim("", "", null));
+  }
+
+  /// The attachment rows.
+  Attachments attachments();
+
+  /// Makes this engine call a server of the same process directly.
+  ///
+  /// @param server null to unregister
+  void register(String address, @Nullable ServerEndpoint server);
+
+  /// The exports of this home's server.
+  ///
+  /// @throws io.varve.engine.NotFoundException if none was started
+  ExportControl exports();
 
   /// Deletes the redo logs of disks that were deleted after a crash. A server calls it at its
   /// start.

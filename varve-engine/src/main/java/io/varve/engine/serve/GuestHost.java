@@ -46,13 +46,7 @@ public interface GuestHost {
   /// @throws io.varve.engine.RefusedException if it cannot be found, with the cure
   Guest find(String vm, List<String> disks, Path socket);
 
-  /// True if a VM that runs has this disk from the server, also if it is not connected just now.
-  boolean isHad(String disk, Path socket);
-
-  /// The processes of those VMs, as far as they can be found.
-  List<Long> processes(String disk, Path socket);
-
-  /// The addresses of the domains of libvirt that this home has by name, or that run on this host.
+  /// The addresses of the domains of libvirt that are registered, or are clients of a server.
   List<String> domains();
 
   /// A domain that is paused when the connection to a disk has ended.

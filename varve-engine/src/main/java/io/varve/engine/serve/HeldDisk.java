@@ -7,11 +7,18 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// A disk, or a snapshot of one, that the server has open. Any thread.
 public interface HeldDisk extends AutoCloseable {
   /// The id of the disk; a snapshot has that of its disk.
   UUID disk();
+
+  /// The attachment as it was when the disk was opened; null for a snapshot.
+  @Nullable Attachment attachment();
+
+  /// True if the attachment existed before, so that its clients have had the disk.
+  boolean isResumed();
 
   /// The disk as a guest sees it. It stays the same chain through snapshots and merges.
   Chain chain();

@@ -18,11 +18,6 @@ public interface DiskWriter extends AutoCloseable {
   /// out.
   List<VmDisk> disks() throws VmException;
 
-  /// True if it was about to open a disk when it was asked for [#disks()], which lack that disk.
-  default boolean isOpening() {
-    return false;
-  }
-
   /// How many layers a disk of it may have. QEMU nests its calls as deep as the chain, and version
   /// 10 ends with a full stack at some 900.
   default int mostLayers() {

@@ -50,13 +50,6 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// nothing for a VM that has no stored definition.
   void moved(List<NewLayer> layers) throws VmException;
 
-  /// Tells a server of disks that they are in use, by a guest that may not have connected yet.
-  ///
-  /// @param disks by name
-  default void keep(List<String> disks) throws VmException {
-    throw new VmException("this VM opens its disks itself", "");
-  }
-
   /// Takes the disks back to a snapshot and lets their guest begin anew, all by itself.
   ///
   /// @param vm its name in Varve's list

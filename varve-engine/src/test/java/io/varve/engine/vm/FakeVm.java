@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import io.varve.engine.serve.ServerEndpoint;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
@@ -113,10 +114,10 @@ public final class FakeVm implements AutoCloseable {
 
   /// Is Varve's own server from now on, which has just started: it names its disks when it was
   /// asked so often.
-  public void startAsServer(int asked) {
+  public ServerEndpoint startAsServer(int asked) {
     FakeVmLink.VMS.remove(name);
-    FakeServerLink.server = this;
     silent = asked;
+    return new FakeServer(this);
   }
 
   /// Whether its monitor hangs from now on.
@@ -238,9 +239,6 @@ public final class FakeVm implements AutoCloseable {
   @Override
   public void close() throws IOException {
     FakeVmLink.VMS.values().removeIf(vm -> vm == this);
-    if (FakeServerLink.server == this) {
-      FakeServerLink.server = null;
-    }
     for (Chain disk : disks.values()) {
       disk.close();
     }

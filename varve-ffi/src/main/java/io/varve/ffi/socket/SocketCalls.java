@@ -12,18 +12,13 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 
 /// Asks the kernel about descriptors, with memory for one result. One thread uses it.
 final class SocketCalls implements AutoCloseable {
-  private static final int AF_UNIX = 1;
   private static final int SOL_SOCKET = 1;
 
   /// Bytes for a result.
   private static final int ROOM = 128;
-
-  // int getsockname(int fd, struct sockaddr *addr, socklen_t *length);
-  private static final MethodHandle GETSOCKNAME = link("getsockname", JAVA_INT, ADDRESS, ADDRESS);
 
   // int getsockopt(int fd, int level, int name, void *value, socklen_t *length);
   private static final MethodHandle GETSOCKOPT =
@@ -37,23 +32,6 @@ final class SocketCalls implements AutoCloseable {
     Linker linker = Linker.nativeLinker();
     return linker.downcallHandle(
         linker.defaultLookup().findOrThrow(function), FunctionDescriptor.of(JAVA_INT, arguments));
-  }
-
-  /// Empty for all but a unix socket with a path.
-  String name(int fd) {
-    ByteBuffer address = cleared();
-    try {
-      int _ = (int) GETSOCKNAME.invokeExact(fd, result, length);
-    } catch (Throwable impossible) {
-      throw new LinkageError("getsockname", impossible);
-    }
-    // A call that fails leaves the zeros.
-    if (address.getShort(0) != AF_UNIX) {
-      return "";
-    }
-    byte[] path = new byte[Math.max(0, length.get(JAVA_INT, 0) - Short.BYTES - 1)];
-    address.get(Short.BYTES, path);
-    return new String(path, StandardCharsets.UTF_8);
   }
 
   /// Valid until the next call. Zeros if another thread has closed the socket.

@@ -7,7 +7,7 @@ final class ServeHelp {
       """
       Usage: PROGRAM [OPTIONS] FILE
         or:  PROGRAM -L [OPTIONS]
-      Offers an image over NBD, the network block device protocol
+      ExportConfig an image over NBD, the network block device protocol
 
         -h, --help                show this and end
         -V, --version             show the version and end

@@ -16,6 +16,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.exc.StreamConstraintsException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
@@ -59,7 +61,12 @@ public final class RequestCodec {
         return object;
       }
     } catch (JacksonException e) {
-      throw ApiException.usage("the body is not valid JSON: " + e.getOriginalMessage(), null);
+      TokenStreamLocation at = e.getLocation();
+      throw ApiException.usage(
+          e instanceof StreamConstraintsException || at == null
+              ? "the JSON is nested too deep, or has a value that is too large"
+              : "invalid JSON: see line %d, column %d".formatted(at.getLineNr(), at.getColumnNr()),
+          null);
     }
     throw ApiException.usage("the body must be a JSON object", null);
   }

@@ -72,7 +72,7 @@ class RequestCodecTest {
           {"size":{}}                   | `size` must be a string
           {"size":1,"also":[null]}      | must not contain null
           [1]                           | must be a JSON object
-          {"size":1} x                  | not valid JSON
+          {"size":1} x                  | invalid JSON
           """)
   void refusesAndNamesTheField(String body, String message) {
     assertThatThrownBy(() -> decode(body))

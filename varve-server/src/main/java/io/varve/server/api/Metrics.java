@@ -4,11 +4,11 @@ package io.varve.server.api;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.vm.ServingWriter;
 import io.varve.server.disk.DiskMeter;
 import io.varve.server.disk.DiskMeter.Request;
-import io.varve.server.disk.DiskOrders;
+import io.varve.server.disk.DiskService;
 import io.varve.server.disk.Histogram;
-import io.varve.server.disk.ServedDisks;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -21,18 +21,16 @@ final class Metrics {
   private static final double NANOS = 1e9;
 
   private final Varve varve;
-  private final ServedDisks disks;
-  private final DiskOrders open;
+  private final DiskService disks;
 
-  Metrics(Varve varve, ServedDisks disks, DiskOrders open) {
+  Metrics(Varve varve, DiskService disks) {
     this.varve = varve;
     this.disks = disks;
-    this.open = open;
   }
 
   String text() {
     StringBuilder text = new StringBuilder();
-    List<DiskOrders.Shown> shown = open.list();
+    List<ServingWriter.Export> shown = disks.openDisks();
     head(text, "varve_disk_info", "gauge", "A disk that is attached, or has had a client.");
     for (DiskHost.Known disk : disks.named()) {
       line(
@@ -44,12 +42,13 @@ final class Metrics {
           1);
     }
     head(text, "varve_disk_chain_depth", "gauge", "Layers of an open disk.");
-    for (DiskOrders.Shown disk : shown) {
-      line(text, "varve_disk_chain_depth", "disk=\"%s\"%s", disk.key(), "", disk.layers());
+    for (ServingWriter.Export disk : shown) {
+      line(
+          text, "varve_disk_chain_depth", "disk=\"%s\"%s", disk.disk().device(), "", disk.layers());
     }
     head(text, "varve_disk_clients", "gauge", "Connections to an open disk.");
-    for (DiskOrders.Shown disk : shown) {
-      line(text, "varve_disk_clients", "disk=\"%s\"%s", disk.key(), "", disk.clients());
+    for (ServingWriter.Export disk : shown) {
+      line(text, "varve_disk_clients", "disk=\"%s\"%s", disk.disk().device(), "", disk.clients());
     }
     Map<String, DiskMeter> meters = disks.meters();
     bytes(text, meters, "varve_disk_read_bytes_total", "Read by clients.", Request.READ);

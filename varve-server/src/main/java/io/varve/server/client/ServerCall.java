@@ -13,11 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// One request to a server on its unix socket, and the answer. The connection ends with it, so that
 /// the end of the answer is that of the stream.
 public final class ServerCall {
-  /// A server that flushes a busy disk to a slow store.
-  private static final Duration LONGEST_ORDER = Duration.ofMinutes(2);
-
-  /// The server that a thread works for, with those that it has started.
-  private static final InheritableThreadLocal<@Nullable Own> OWN = new InheritableThreadLocal<>();
 
   private final Path socket;
   private final Duration longest;
@@ -26,30 +21,6 @@ public final class ServerCall {
   public ServerCall(Path socket, Duration longest) {
     this.socket = socket;
     this.longest = longest;
-  }
-
-  /// A server in this process.
-  public interface Inside {
-    Answer answer(String method, String path, @Nullable String body);
-  }
-
-  private record Own(Path socket, Inside server, ServerOrders orders) {}
-
-  /// From now on calls of this thread to that server need no connection: the verbs of a server ask
-  /// it about its own disks, several times each.
-  public static void workFor(Path socket, Inside server, ServerOrders orders) {
-    OWN.set(new Own(socket, server, orders));
-  }
-
-  private static @Nullable Own own(Path socket) {
-    Own own = OWN.get();
-    return own != null && own.socket.equals(socket) ? own : null;
-  }
-
-  /// The orders for the disks of the server at that socket.
-  static ServerOrders orders(Path socket) {
-    Own own = own(socket);
-    return own == null ? new RemoteOrders(new ServerCall(socket, LONGEST_ORDER)) : own.orders;
   }
 
   /// @param status of HTTP
@@ -72,10 +43,6 @@ public final class ServerCall {
   /// @throws NobodyThereException if no server listens there
   /// @throws IOException if no whole answer came; what was asked may have been done
   public Answer send(String method, String path, @Nullable String body) throws IOException {
-    Own own = own(socket);
-    if (own != null) {
-      return own.server.answer(method, path, body);
-    }
     byte[] json = body == null ? null : body.getBytes(StandardCharsets.UTF_8);
     try (HttpTransport.Response response =
         HttpTransport.unix(socket, longest).send(method, path, Map.of(), json)) {

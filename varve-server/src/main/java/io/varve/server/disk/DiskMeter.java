@@ -4,8 +4,7 @@ package io.varve.server.disk;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
-/// What the clients of a disk have asked for since the server started, by kind of request. Any
-/// thread.
+/// Counts a disk's requests and their latencies since the server started. Thread-safe.
 public final class DiskMeter {
   /// A kind of request.
   public enum Request {
@@ -16,7 +15,7 @@ public final class DiskMeter {
     TRIM
   }
 
-  /// Upper bounds of the classes of duration, nanoseconds; longer ones make one more class.
+  /// Upper bounds of the latency buckets, in nanoseconds. One more bucket has no bound.
   private static final long[] BOUNDS = {
     10_000,
     25_000,
@@ -39,7 +38,7 @@ public final class DiskMeter {
   private final LongAdder[] bytes = new LongAdder[requests.length];
   private final Histogram pauses = new Histogram(BOUNDS);
 
-  /// The longest request that has ended while a snapshot is taken. Below zero: none is.
+  /// The highest latency during the current snapshot; negative if none is being taken.
   private final AtomicLong longest = new AtomicLong(-1);
 
   public DiskMeter() {
@@ -49,7 +48,7 @@ public final class DiskMeter {
     }
   }
 
-  void took(Request request, long start, long length) {
+  void record(Request request, long start, long length) {
     long duration = System.nanoTime() - start;
     requests[request.ordinal()].add(duration);
     bytes[request.ordinal()].add(length);
@@ -58,12 +57,12 @@ public final class DiskMeter {
     }
   }
 
-  /// Requests meet a snapshot from now on.
+  /// Starts tracking the highest latency.
   void snapshotBegins() {
     longest.set(0);
   }
 
-  /// Notes the longest request that met it, and returns its duration.
+  /// Records and returns the highest latency since [#snapshotBegins].
   long snapshotEnds() {
     long nanos = Math.max(0, longest.getAndSet(-1));
     pauses.add(nanos);
@@ -78,7 +77,7 @@ public final class DiskMeter {
     return bytes[request.ordinal()].sum();
   }
 
-  /// For each snapshot the longest request, flushes aside, that ended while it was taken.
+  /// The highest latency during each snapshot, excluding flushes.
   public Histogram pauses() {
     return pauses;
   }

@@ -4,222 +4,220 @@ package io.varve.server.disk;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+/// Reverts the disks of a running VM:
+///
+/// 1. The attachments become `RESET_PENDING`, and the guest is paused, which flushes its writes.
+/// 2. The attachments are marked as changed, so that clients get only a [FailingDevice].
+/// 3. The disks are closed, and reverted like those of a stopped VM.
+/// 4. The guest is reset, the mark is removed, and the disks are reopened.
+/// 5. The guest resumes, and the attachments leave `RESET_PENDING`.
+///
+/// After a crash the next server runs steps 4 and 5. It resets the guest only if the mark is set.
 import io.varve.engine.VarveException;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
-import io.varve.nbd.NbdServer;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Takes disks back to a snapshot while a VM has them:
-///
-/// 1. the guest stands, with all flushed that it had written;
-/// 2. it is noted that the guest is to begin anew, and nobody gets its disks any more;
-/// 3. its connections end;
-/// 4. the disks are reverted, as any that nobody has open;
-/// 5. the guest is reset, gets its disks again, and goes on.
-///
-/// A command that is killed meanwhile changes nothing: the server does all of it. Where the server
-/// is killed, the next one does 5. Until then a guest that somebody lets go on waits for its disks,
-/// or meets a [DeadEnd].
-public final class GuestReverts {
+final class GuestReverts {
   private final DiskHost host;
+  private final Attachments attachments;
   private final GuestHost guests;
-  private final ServedDisks disks;
-  private final GuestResets resets;
-  private final ClientNotes notes;
-  private final NbdServer server;
+  private final OpenDiskTable table;
+  private final ClientAdmission admission;
+  private final PausedGuests paused;
   private final Path socket;
+  private String lastFailure = "";
 
-  private String told = "";
-
-  /// @param socket where clients ask for disks
-  public GuestReverts(
+  /// @param socket where clients connect
+  GuestReverts(
       DiskHost host,
       GuestHost guests,
-      ServedDisks disks,
-      GuestResets resets,
-      ClientNotes notes,
-      NbdServer server,
+      OpenDiskTable table,
+      ClientAdmission admission,
+      PausedGuests paused,
       Path socket) {
     this.host = host;
+    this.attachments = host.attachments();
     this.guests = guests;
-    this.disks = disks;
-    this.resets = resets;
-    this.notes = notes;
-    this.server = server;
+    this.table = table;
+    this.admission = admission;
+    this.paused = paused;
     this.socket = socket;
   }
 
-  /// See [PausedGuests]. Never in the midst of a revert.
-  public synchronized void resumePaused(Consumer<String> log) {
-    disks.paused().look(log);
+  /// See [PausedGuests]. Never runs during a revert.
+  synchronized void resumePaused(Consumer<String> log) {
+    paused.check(log);
   }
 
-  /// Has disks open for a guest that runs and has not connected.
-  public void keep(List<String> names) throws IOException {
-    for (String name : names) {
-      String key = host.find(DiskAddress.parse(name)).key();
-      if (disks.openNow(key) == null && !resets.keeps(key)) {
-        disks.keepPlace(key);
-      }
-    }
-  }
-
-  /// @param vm as Varve calls it
-  /// @param names of all its disks that go back
-  /// @param keepAs the snapshot that keeps what each disk is now, or null
-  public synchronized void revert(
-      String vm, List<String> names, String snapshot, @Nullable String keepAs) throws IOException {
-    List<String> keys = new ArrayList<>();
-    for (String name : names) {
-      String key = host.find(DiskAddress.parse(name)).key();
-      requireOneClient(name, disks.openNow(key));
-      keys.add(key);
-    }
+  /// See [io.varve.engine.vm.ServingWriter#revert].
+  synchronized void revert(
+      String vm, List<String> names, String snapshot, @Nullable String keepAs) {
+    List<Attachment> rows = names.stream().map(this::soleAttachment).toList();
     guests.requireSameSize(names, snapshot);
     GuestHost.Guest guest = guests.find(vm, names, socket);
     List<Path> before = guests.files(names);
-    PendingReset begun = new PendingReset(guest.address(), guest.runs(), false, keys);
-    resets.begin(begun);
-    PendingReset reset = stop(guest, begun);
+    Attachment.Reset reset = new Attachment.Reset(guest.address(), guest.runs());
+    updateAll(rows, row -> row.resetPending(reset));
+    // If one of these two fails, finishInterrupted resumes the guest.
+    guest.pause();
+    updateAll(rows, row -> row.withContent(Attachment.Content.CHANGED));
     try {
-      for (String key : keys) {
-        takeAway(key);
-      }
+      rows.forEach(this::close);
       guests.revert(vm, names, snapshot, keepAs);
-    } catch (IOException | RuntimeException e) {
-      finish(reset, guest, !isUnchanged(names, before), e);
+    } catch (RuntimeException e) {
+      try {
+        finish(rows, reset, guest, !isUnchanged(names, before));
+      } catch (VarveException second) {
+        e.addSuppressed(second);
+      }
       throw e;
     }
-    finish(reset, guest, true, null);
+    finish(rows, reset, guest, true);
   }
 
-  /// Another guest would not be reset, and write what it remembers over the other content.
-  private static void requireOneClient(String name, @Nullable OpenDisk disk) {
-    int clients = disk == null ? 0 : disk.clients();
+  /// A second guest would not be reset, and would write its cached state over the new content.
+  private Attachment soleAttachment(String name) {
+    OpenDisk disk = table.find(host.find(DiskAddress.parse(name)).key());
+    Attachment row = disk == null ? null : disk.attachment();
+    if (disk == null || row == null) {
+      throw detached(name);
+    }
+    int clients = Math.max(disk.clients(), row.clients().size());
     if (clients > 1) {
       throw new BusyException(
           ProblemCode.BUSY,
           "%d clients have disk '%s' open, expected only the VM".formatted(clients, name),
           "Disconnect the others, or shut the VM down, then try again.");
     }
+    return row;
   }
 
-  private PendingReset stop(GuestHost.Guest guest, PendingReset begun) throws IOException {
-    try {
-      guest.pause();
-      return resets.take(begun);
-    } catch (IOException | RuntimeException e) {
-      // It may stand all the same.
-      resets.leave(begun);
-      throw e;
+  private static BusyException detached(String disk) {
+    return new BusyException(
+        ProblemCode.CONFLICT,
+        "disk '" + disk + "' is not attached to the VM for writing",
+        "Shut the VM down, then revert it.");
+  }
+
+  private void updateAll(List<Attachment> rows, UnaryOperator<Attachment> change) {
+    List<UUID> updated = attachments.update(rows, change).stream().map(Attachment::epoch).toList();
+    for (Attachment row : rows) {
+      if (!updated.contains(row.epoch())) {
+        throw detached(row.export().toString());
+      }
     }
   }
 
-  private void takeAway(String key) throws IOException {
-    OpenDisk disk = disks.openNow(key);
+  private void close(Attachment row) {
+    OpenDisk disk = table.find(row.disk().toString());
     if (disk != null) {
-      disks.takeFrom(server, disk);
+      disk.evict(Runnable::run);
+      paused.connectionsEnded();
     }
-    // Others leave the disk alone that would change it beneath the guest.
-    notes.hold(key);
   }
 
   private boolean isUnchanged(List<String> names, List<Path> before) {
     try {
       return guests.files(names).equals(before);
     } catch (VarveException _) {
+      // A needless reset is safe, and a missing one is not.
       return false;
     }
   }
 
-  /// @param because what the caller is told in any case, or null
+  /// Runs steps 4 and 5. If the guest does not answer, the rows stay for [#finishInterrupted].
   private void finish(
-      PendingReset reset, GuestHost.Guest guest, boolean anew, @Nullable Exception because)
-      throws IOException {
+      List<Attachment> rows, Attachment.Reset reset, GuestHost.Guest guest, boolean changed) {
     try {
-      finish(reset, guest, anew);
-    } catch (VarveException e) {
-      if (guest.isGone()) {
-        // It starts on what its disks are.
-        giveBack(reset, true);
-        resets.end(reset);
-        return;
+      if (changed) {
+        guest.reset();
       }
-      resets.leave(reset);
-      if (because == null) {
+      for (Attachment row : readmit(rows)) {
+        table.reopen(row);
+      }
+      if (reset.resume() && !guest.runs()) {
+        guest.resume();
+      }
+    } catch (VarveException e) {
+      if (!guest.isGone()) {
         throw e;
       }
-      because.addSuppressed(e);
+      readmit(rows);
     }
+    end(rows);
   }
 
-  /// @param anew it remembers a content that is not there any more
-  private void finish(PendingReset reset, GuestHost.Guest guest, boolean anew) throws IOException {
-    if (anew) {
-      guest.reset();
-    }
-    giveBack(reset, anew);
-    if (reset.ran() && !guest.runs()) {
-      guest.resume();
-    }
-    resets.end(reset);
+  private List<Attachment> readmit(List<Attachment> rows) {
+    List<Attachment> now =
+        attachments.update(rows, row -> row.withContent(Attachment.Content.UNCHANGED));
+    now.forEach(row -> admission.disconnectWaiting(row.disk().toString()));
+    return now;
   }
 
-  /// A guest that is to begin anew may find any content. Another one finds what it remembers: the
-  /// disks are in use from now on, whenever it asks for them.
-  private void giveBack(PendingReset reset, boolean anew) throws IOException {
-    if (reset.taken()) {
-      for (String key : reset.keys()) {
-        notes.end(key);
-        if (!anew) {
-          disks.keepPlace(key);
-        }
+  private void end(List<Attachment> rows) {
+    for (Attachment row : attachments.update(rows, Attachment::resetDone)) {
+      OpenDisk disk = table.find(row.disk().toString());
+      if (disk != null) {
+        disk.refreshRow();
       }
-      resets.giveBack(reset);
-
-      reset.keys().forEach(key -> server.disconnect(ServedDisks.deadEnd(key)));
     }
   }
 
-  /// Sees to guests that a snapshot has left frozen. Told again and again.
-  public void thawLeft(Consumer<String> log) {
+  /// Thaws the guests that an interrupted snapshot left frozen.
+  void thawAbandoned(Consumer<String> log) {
     for (String guest : guests.thawLeft(socket)) {
       log.accept("a snapshot was interrupted: thawed the guest of %s".formatted(guest));
     }
   }
 
-  /// Sees to guests that stand since a server was killed, or since their VM did not answer. Told
-  /// again and again.
-  public synchronized void finishLeft(Consumer<String> log) throws IOException {
-    for (PendingReset reset : resets.left()) {
-      GuestHost.Guest guest = guests.reach(reset.guest());
-      try {
-        if (guest.isGone()) {
-          giveBack(reset, true);
-          resets.end(reset);
-          continue;
-        }
-        if (reset.taken()) {
-          // Somebody may have let it go on.
-          guest.pause();
-        }
-        finish(reset, guest, reset.taken());
-        log.accept(
-            "a revert was interrupted: the guest of %s %s"
-                .formatted(reset.guest(), reset.taken() ? "was reset" : "resumes unchanged"));
-      } catch (VarveException e) {
-        String stands = "the guest of %s is paused: %s".formatted(reset.guest(), e.reason());
-        if (!stands.equals(told)) {
-          log.accept(stands);
-          told = stands;
-        }
+  /// Completes the reverts that a crash interrupted, or whose guest did not answer.
+  synchronized void finishInterrupted(Consumer<String> log) {
+    Map<Attachment.Reset, List<Attachment>> pending = new LinkedHashMap<>();
+    for (Attachment row : table.attachments()) {
+      Attachment.Reset reset = row.reset();
+      if (reset != null) {
+        pending.computeIfAbsent(reset, _ -> new ArrayList<>()).add(row);
       }
     }
+    pending.forEach((reset, rows) -> {
+      try {
+        finishInterrupted(reset, rows, log);
+      } catch (VarveException e) {
+        String failure = "the guest of %s is paused: %s".formatted(reset.guest(), e.reason());
+        if (!failure.equals(lastFailure)) {
+          log.accept(failure);
+          lastFailure = failure;
+        }
+      }
+    });
+  }
+
+  private void finishInterrupted(
+      Attachment.Reset reset, List<Attachment> rows, Consumer<String> log) {
+    GuestHost.Guest guest = guests.reach(reset.guest());
+    if (guest.isGone()) {
+      end(readmit(rows));
+      return;
+    }
+    boolean changed = rows.stream().anyMatch(Attachment::needsReset);
+    if (changed) {
+      // Somebody may have resumed it.
+      guest.pause();
+    }
+    finish(rows, reset, guest, changed);
+    log.accept(
+        "a revert was interrupted: the guest of %s %s"
+            .formatted(reset.guest(), changed ? "was reset" : "resumes unchanged"));
   }
 }

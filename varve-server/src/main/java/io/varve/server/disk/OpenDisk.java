@@ -1,47 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
-import io.varve.engine.DiskAddress;
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.image.device.ChainDevice;
+import io.varve.image.device.DeviceClient;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+/// A disk or snapshot that is open while it is pinned, has a client, or awaits one. It owns the
+/// device and the client list, and keeps its attachment row up to date. Once closed it is not
+/// reopened. Thread-safe.
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// A disk that is open as long as a client has it. All its clients share one chain. Between clients
-/// nothing holds the disk, so that each verb can have it.
 final class OpenDisk {
-  private final Function<DiskAddress, HeldDisk> opener;
+  /// How long a client is awaited even if its process is unknown or has exited, as a proxy does.
+  /// QEMU retries at least every 16 seconds while a request is pending.
+  static final Duration RECONNECT_GRACE = Duration.ofSeconds(30);
+
   private final DiskHost.Known known;
   private final DiskMeter meter;
-  private final ClientNotes notes;
-  private int clients;
-  private boolean kept;
-  private volatile boolean ended;
-  private volatile boolean opening;
-  private volatile @Nullable HeldDisk held;
+  private final Attachments attachments;
+  private final InstantSource clock;
+  private final Consumer<OpenDisk> onClosed;
 
-  /// Held while the disk is closed, and not while it is opened: that waits for the verb of another
-  /// program, which may ask meanwhile what is open.
+  /// Changed under this object's lock.
+  private final Set<Client> clients = ConcurrentHashMap.newKeySet();
+
+  /// Processes that had the disk earlier, and may have cached its content. Guarded by this.
+  private final Set<ClientProcess> awaited = new HashSet<>();
+
+  private Instant graceEnd = Instant.MIN;
+  private int pins;
+  private boolean evicting;
+  private volatile boolean stopping;
+  private volatile boolean opening;
+  private volatile boolean closed;
+  private volatile @Nullable Opened opened;
+
+  /// The row as this object last read or wrote it; null for a snapshot.
+  private volatile @Nullable Attachment attachment;
+
+  /// Held while the disk is closed, but not while it is opened. Opening waits for other processes'
+  /// operations, which may ask meanwhile what is open.
   private final Object closing = new Object();
 
+  private record Opened(HeldDisk held, GatedDevice device) {}
+
+  /// Compared by identity: one connection may hold two for a moment.
+  private static final class Client {
+    final DeviceClient connection;
+    final ClientProcess process;
+
+    Client(DeviceClient connection, ClientProcess process) {
+      this.connection = connection;
+      this.process = process;
+    }
+  }
+
   OpenDisk(
-      Function<DiskAddress, HeldDisk> opener,
       DiskHost.Known known,
       DiskMeter meter,
-      ClientNotes notes) {
-    this.notes = notes;
-    this.opener = opener;
+      Attachments attachments,
+      InstantSource clock,
+      Consumer<OpenDisk> onClosed) {
     this.known = known;
     this.meter = meter;
+    this.attachments = attachments;
+    this.clock = clock;
+    this.onClosed = onClosed;
   }
 
   DiskHost.Known known() {
     return known;
   }
 
-  /// By which the NBD server knows its connections.
   String name() {
     return known.address().toString();
   }
@@ -50,80 +97,231 @@ final class OpenDisk {
     return meter;
   }
 
-  /// Opens it for the first client. False if the last one has just closed it: look for another.
-  synchronized boolean join() throws IOException {
-    if (ended) {
-      return false;
-    }
-    if (held == null) {
-      opening = true;
-      try {
-        held = open();
-      } finally {
-        ended = held == null;
-        opening = false;
-      }
-    }
-    clients++;
-    return true;
+  @Nullable Attachment attachment() {
+    return attachment;
   }
 
-  private HeldDisk open() throws IOException {
-    HeldDisk disk = opener.apply(known.address());
-    try {
-      if (known.address().snapshot() == null) {
-        notes.begin(known.key());
-      }
-      return disk;
-    } catch (IOException | RuntimeException e) {
-      disk.close();
-      throw e;
-    }
+  /// The number of connections.
+  int clients() {
+    return clients.size();
   }
 
-  /// Closes it behind the last client. True if that was the last.
-  synchronized boolean leave() throws IOException {
-    clients--;
-    if (clients > 0) {
-      return false;
-    }
-    synchronized (closing) {
-      ended = true;
-      held().close();
-      if (known.address().snapshot() == null) {
-        notes.end(known.key());
-      }
-    }
-    return true;
-  }
-
-  /// True while its files may be in use and [#heldNow()] does not tell.
+  /// True while its files may be locked although [#heldNow] returns null.
   boolean isOpening() {
     return opening;
   }
 
-  /// To a client that has joined.
+  /// Only while pinned.
   HeldDisk held() {
-    return Objects.requireNonNull(held);
+    return Objects.requireNonNull(opened).held;
   }
 
-  /// Null if no client has it open. Returns once a disk that its last client has left is closed.
+  /// Only while pinned.
+  GatedDevice device() {
+    return Objects.requireNonNull(opened).device;
+  }
+
+  /// Null unless it is open. Waits if it is being closed.
   @Nullable HeldDisk heldNow() {
     synchronized (closing) {
-      return ended ? null : held;
+      Opened now = opened;
+      return closed || now == null ? null : now.held;
     }
   }
 
-  synchronized int clients() {
-    return kept ? clients - 1 : clients;
+  /// Keeps the disk open until [#unpin]. Returns false if it has been closed.
+  ///
+  /// @param opener called for the first pin
+  synchronized boolean pin(Supplier<HeldDisk> opener) {
+    if (opened == null && !closed) {
+      opening = true;
+      try {
+        open(opener.get());
+      } finally {
+        if (opened == null) {
+          closed = true;
+          onClosed.accept(this);
+        }
+        opening = false;
+      }
+    }
+    if (!closed) {
+      pins++;
+    }
+    return !closed;
   }
 
-  synchronized boolean isKept() {
-    return kept;
+  private void open(HeldDisk held) {
+    Attachment row = held.attachment();
+    if (row != null) {
+      awaited.addAll(row.clients());
+    }
+    attachment = row;
+    graceEnd = clock.instant().plus(RECONNECT_GRACE);
+    opened = new Opened(held, new GatedDevice(new ChainDevice(held.chain(), row == null), meter));
   }
 
-  /// One that has joined is the server itself, in the place of a client that may come back.
-  synchronized void keep(boolean now) {
-    kept = now;
+  synchronized void unpin() {
+    pins--;
+    settle();
+  }
+
+  /// Adds a client to a pinned disk. Its process is in the row before it gets the device.
+  ///
+  /// @throws BusyException if the disk is being taken from its clients
+  synchronized DeviceLease connect(DeviceClient connection, ClientProcess process) {
+    Client client = new Client(connection, process);
+    clients.add(client);
+    boolean wasAwaited = awaited.remove(process);
+    boolean admitted = false;
+    try {
+      admitted = !evicting && writeRow();
+    } finally {
+      if (!admitted) {
+        clients.remove(client);
+        if (wasAwaited) {
+          awaited.add(process);
+        }
+      }
+    }
+    if (!admitted) {
+      throw new BusyException(
+          ProblemCode.CONFLICT,
+          "disk '" + name() + "' is being detached or reverted",
+          "Try again.");
+    }
+    return new DeviceLease(name(), device(), () -> leave(client));
+  }
+
+  private synchronized void leave(Client client) {
+    if (clients.remove(client)) {
+      if (stopping) {
+        awaited.add(client.process);
+      }
+      settle();
+    }
+  }
+
+  /// Stops awaiting processes that have exited or are unknown, once the grace period is over.
+  synchronized void expire() throws IOException {
+    if (opened != null && !stopping && clock.instant().isAfter(graceEnd)) {
+      for (ClientProcess process : List.copyOf(awaited)) {
+        if (!process.isAlive()) {
+          awaited.remove(process);
+        }
+      }
+      settle();
+    }
+  }
+
+  /// Rewrites the row after a reset has changed its state.
+  synchronized void refreshRow() {
+    if (opened != null && !closed && !evicting) {
+      writeRow();
+    }
+  }
+
+  /// Writes the row again if it has disappeared. Returns false if it was revoked or replaced.
+  synchronized boolean restoreRow() {
+    Attachment row = attachment;
+    return closed || row == null || attachments.restore(row);
+  }
+
+  /// From now on, clients that leave are awaited by the next server.
+  void beginStop() {
+    stopping = true;
+  }
+
+  /// Closes the disk after [#beginStop], once the front ends have closed their connections.
+  synchronized void finishStop() {
+    if (opened != null) {
+      settle();
+    }
+  }
+
+  /// Closes the disk if nothing needs it, and otherwise updates its row.
+  private void settle() {
+    notifyAll();
+    if (closed || evicting) {
+      return;
+    }
+    Attachment row = attachment;
+    if (pins == 0 && clients.isEmpty() && (awaited.isEmpty() || stopping)) {
+      close(true);
+    } else if (row != null && !row.equals(withClients(row))) {
+      writeRow();
+    }
+  }
+
+  private Attachment withClients(Attachment row) {
+    Set<ClientProcess> processes = new HashSet<>(awaited);
+    clients.forEach(client -> processes.add(client.process));
+    return row.withClients(processes, !awaited.isEmpty());
+  }
+
+  /// Returns false if the row no longer lets clients have the disk.
+  private boolean writeRow() {
+    Attachment row = attachment;
+    if (row == null) {
+      return true;
+    }
+    List<Attachment> now = attachments.update(List.of(row), this::withClients);
+    now.forEach(written -> attachment = written);
+    return !now.isEmpty() && !now.getFirst().needsReset();
+  }
+
+  /// The row outlasts the image lock, so that the disk is never open without one.
+  private void close(boolean updateRow) {
+    synchronized (closing) {
+      closed = true;
+      try {
+        held().close();
+        Attachment row = attachment;
+        if (updateRow && row != null && awaited.isEmpty()) {
+          attachments.release(row);
+        } else if (updateRow) {
+          writeRow();
+        }
+      } finally {
+        onClosed.accept(this);
+      }
+    }
+    notifyAll();
+  }
+
+  /// Disconnects all clients and closes the disk, leaving its row as it is. No request is answered
+  /// after the connections are closed.
+  ///
+  /// @param closer must run the action that it gets, which closes the disk
+  void evict(Consumer<Runnable> closer) {
+    synchronized (this) {
+      if (evicting || closed || opened == null) {
+        await(() -> closed || opened == null);
+        return;
+      }
+      evicting = true;
+      clients.forEach(client -> client.connection.disconnect());
+      await(clients::isEmpty);
+    }
+    closer.accept(this::closeEvicted);
+  }
+
+  private synchronized void closeEvicted() {
+    await(() -> pins == 0);
+    close(false);
+  }
+
+  private synchronized void await(BooleanSupplier condition) {
+    boolean interrupted = false;
+    while (!condition.getAsBoolean()) {
+      try {
+        wait();
+      } catch (InterruptedException _) {
+        interrupted = true;
+      }
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
   }
 }

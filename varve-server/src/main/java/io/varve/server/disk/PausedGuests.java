@@ -15,12 +15,12 @@ import java.util.function.Function;
 /// Under libvirt before 9.2 QEMU does not wait for the server. The next request fails, and
 /// `error_policy='stop'` pauses the guest. QEMU connects again only when that request is repeated.
 ///
-/// Such a domain is asked at each look while one of its disks has no client. Else it is asked
-/// seldom, until it is off: that client may be another program.
+/// Such a domain is checked on every call while one of its disks has no client. Otherwise it is
+/// checked rarely until it is off, because that client may be another program.
 ///
-/// **Threads.** One at a time looks.
+/// **Threads.** One at a time calls [#check].
 final class PausedGuests {
-  /// Looks between two questions that are not urgent, and resumes in a row that are.
+  /// The calls between two routine checks, and the limit of consecutive urgent resumes.
   static final int SELDOM = 15;
 
   enum DiskUse {
@@ -39,7 +39,7 @@ final class PausedGuests {
   private final Function<String, DiskUse> use;
   private final Map<String, Watch> watched = new HashMap<>();
   private volatile boolean ended = true;
-  private long looks;
+  private long calls;
 
   PausedGuests(GuestHost guests, Path socket, Function<String, DiskUse> use) {
     this.guests = guests;
@@ -51,12 +51,12 @@ final class PausedGuests {
     ended = true;
   }
 
-  void look(Consumer<String> log) {
+  void check(Consumer<String> log) {
     if (ended) {
       ended = false;
       guests.domains().forEach(domain -> watched.put(domain, new Watch()));
     }
-    boolean all = ++looks % SELDOM == 0;
+    boolean all = ++calls % SELDOM == 0;
     if (all && !watched.isEmpty()) {
       watched.keySet().retainAll(guests.domains());
     }
@@ -86,7 +86,7 @@ final class PausedGuests {
           watch.resumes < SELDOM
               && (now.paused() || disks.stream().anyMatch(each -> each != DiskUse.CONNECTED));
     } catch (VarveException _) {
-      // libvirt may be starting anew as well.
+      // libvirt may be restarting too.
       watch.urgent = false;
     }
     return true;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The disks that the server offers, and those that a client has open.
+/// The disks that the server has open, independent of protocols. [DiskService] is the entry point
+/// for front ends, the API and the engine.
 package io.varve.server.disk;

@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
-import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -21,8 +22,8 @@ class OpenDiskTest {
     CountDownLatch opening = new CountDownLatch(1);
     CountDownLatch verb = new CountDownLatch(1);
     AtomicBoolean opened = new AtomicBoolean();
-    Function<DiskAddress, HeldDisk> opener =
-        _ -> {
+    Supplier<HeldDisk> opener =
+        () -> {
           opening.countDown();
           try {
             verb.await();
@@ -32,14 +33,13 @@ class OpenDiskTest {
           opened.set(true);
           throw new IllegalStateException("there is no disk here");
         };
-    DiskHost.Known known = new DiskHost.Known(DiskAddress.parse("p/a"), "key");
-    Path nowhere = Path.of("/nowhere");
-    OpenDisk disk = new OpenDisk(opener, known, new DiskMeter(), new ClientNotes(nowhere));
+    DiskHost.Known known = new DiskHost.Known(DiskAddress.parse("p/a"), "key", UUID.randomUUID());
+    OpenDisk disk = new OpenDisk(known, new DiskMeter(), null, InstantSource.system(), _ -> {});
     Thread client =
         Thread.ofPlatform()
             .start(() -> {
               try {
-                disk.join();
+                disk.pin(opener);
               } catch (Exception _) {
                 // As above.
               }

@@ -51,7 +51,7 @@ class PausedGuestsTest {
     int resumes = 0;
     for (int i = 0; i < looks; i++) {
       paused = true;
-      guests.look(_ -> {});
+      guests.check(_ -> {});
       resumes += paused ? 0 : 1;
     }
     return resumes;
@@ -59,7 +59,7 @@ class PausedGuestsTest {
 
   private void runsForLong() {
     for (int i = 0; i < 10 * PausedGuests.SELDOM; i++) {
-      guests.look(_ -> {});
+      guests.check(_ -> {});
     }
   }
 

@@ -16,7 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.ChainRefresh;
-import io.varve.engine.internal.vm.ServerUse;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageInUseException;
@@ -46,10 +46,12 @@ public final class JobRunner {
   private final Context context;
   private final Journal journal;
   private final ChainRefresh refresh;
+  private final LockConflicts conflicts;
   private final Map<String, JobKind> kinds = new HashMap<>();
 
   /// @param refresh told when a job has changed the chains of a family
-  public JobRunner(Context context, Journal journal, ChainRefresh refresh) {
+  public JobRunner(Context context, Journal journal, ChainRefresh refresh, DiskWriters writers) {
+    this.conflicts = new LockConflicts(context, writers);
     this.context = context;
     this.journal = journal;
     this.refresh = refresh;
@@ -176,9 +178,9 @@ public final class JobRunner {
       end(run, JobState.QUEUED, null);
       throw e;
     } catch (JobWaitException e) {
-      return end(run, e);
+      return end(run, conflicts.explain(site, row, e));
     } catch (ImageInUseException e) {
-      return end(run, ServerUse.waitAfter(e));
+      return end(run, conflicts.explain(site, row, e));
     } catch (BusyException e) {
       return end(run, JobState.WAITING, Problems.reason(e));
     } catch (IOException | RuntimeException e) {

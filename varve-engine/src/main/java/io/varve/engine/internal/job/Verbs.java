@@ -11,10 +11,10 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.AttachmentGuard;
 import io.varve.engine.internal.vm.Definitions;
-import io.varve.engine.internal.vm.Runners;
-import io.varve.engine.internal.vm.ServerUse;
-import io.varve.engine.internal.vm.WaitingClients;
+import io.varve.engine.internal.vm.DiskWriters;
+import io.varve.engine.vm.ServingWriter;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
 import java.time.Duration;
@@ -38,27 +38,24 @@ public final class Verbs {
   private final Resolver resolver;
   private final JobRunner jobs;
   private final Definitions definitions;
-  private final Runners runners;
-  private final WaitingClients waiting;
+  private final DiskWriters writers;
+  private final AttachmentGuard attached;
 
   /// @param definitions told when a disk writes to another layer than before
-  /// @param runners know Varve's own server, which closes a disk behind its last client
-  /// @param waiting for disks that verbs leave alone
   public Verbs(
       Context context,
       Journal journal,
       Resolver resolver,
       JobRunner jobs,
       Definitions definitions,
-      Runners runners,
-      WaitingClients waiting) {
+      DiskWriters writers) {
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
     this.jobs = jobs;
     this.definitions = definitions;
-    this.runners = runners;
-    this.waiting = waiting;
+    this.writers = writers;
+    this.attached = new AttachmentGuard(context, writers);
   }
 
   /// What a verb does under its lock.
@@ -87,6 +84,7 @@ public final class Verbs {
                 family,
                 () -> {
                   try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
+                    attached.requireThisHost(found);
                     journal.recover(site, family, Set.of(found.disk().id()));
                     return inFamily(family, resolver.again(found.disk().id(), address), verb);
                   }
@@ -118,15 +116,15 @@ public final class Verbs {
   ///   one of these disks
   /// @throws io.varve.engine.RefusedException if a VM with a managed save has one of them
   public void requireNoGuest(List<Resolver.Found> disks) throws IOException {
-    waiting.requireNoGuest(disks.stream().map(disk -> disk.disk().id()).toList());
+    for (Resolver.Found disk : disks) {
+      attached.requireUnattached(disk);
+    }
     definitions.requireNotSaved(disks);
   }
 
-  /// See [WaitingClients#requireNameUnused].
+  /// See [AttachmentGuard#requireNameUnused].
   public void requireNameUnused(Resolver.Found found) throws IOException {
-    // Returns once the server has closed a disk that its last client has just left.
-    runners.server();
-    waiting.requireNameUnused(found.disk().id());
+    attached.requireNameUnused(found);
   }
 
   /// What a verb does to several disks under the locks of all.
@@ -185,6 +183,7 @@ public final class Verbs {
   private <T> Optional<T> inFamilies(
       Map<UUID, PoolSite> families, List<Resolver.Found> disks, OnDisks<T> verb)
       throws IOException {
+    disks.forEach(attached::requireThisHost);
     for (Map.Entry<UUID, PoolSite> family : families.entrySet()) {
       journal.recover(family.getValue(), family.getKey(), ids(disks));
     }
@@ -268,17 +267,19 @@ public final class Verbs {
         return verb.run();
       } catch (ImageInUseException e) {
         boolean beginning = false;
+        List<ServingWriter.Status> servers = new ArrayList<>();
         for (Map.Entry<UUID, PoolSite> each : families.entrySet()) {
           beginning |= jobs.isBeginning(each.getValue().row().id(), each.getKey());
           asked |= jobs.standAside(each.getValue().row().id(), each.getKey());
+          servers.addAll(writers.statuses(each.getValue().row().id()));
         }
-        Runners.Server server = runners.server();
-        boolean again = server == Runners.Server.OPENS || moving && server == Runners.Server.RESTS;
+        boolean opening = servers.stream().anyMatch(ServingWriter.Status::opening);
+        boolean again = opening || moving && !servers.isEmpty();
         if (i >= attempts || !again && !asked && !beginning) {
-          ServerUse.refuseIfServer(e);
+          new LockConflicts(context, writers).refuseIfAttached(e);
           throw e;
         }
-        moving = server == Runners.Server.OPENS;
+        moving = opening;
       }
       Waits.pause(context.config(), STEP);
     }

@@ -102,7 +102,12 @@ public final class ServedMerge {
   }
 
   private @Nullable Runner server(PoolSite site, LayerRow active) throws IOException {
-    return runners.serverOf(site.file(active));
+    Runner writer = runners.attached(site.file(active));
+    if (writer != null && !writer.vm().switchesForMerges()) {
+      writer.close();
+      return null;
+    }
+    return writer;
   }
 
   /// In a new layer each write of the client takes new room. That pays only if the merge can run.

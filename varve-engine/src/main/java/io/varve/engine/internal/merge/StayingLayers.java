@@ -5,6 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
@@ -14,7 +15,6 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.tree.Run;
-import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -90,10 +90,11 @@ public final class StayingLayers {
   static Set<UUID> idleReaders(Context context, PoolSite site, UUID family, Family tree)
       throws IOException {
     Predicate<Run> left = leftBy(context.read(tx -> tx.jobsOfFamily(site.row().id(), family)));
+    AttachmentRows attachments = new AttachmentRows(context);
     Set<UUID> idle = new HashSet<>();
     for (Run run : Plan.of(tree, Set.of(), true).runs()) {
       Path file = site.file(run.top());
-      if (left.test(run) && isEmpty(file) && ServerUse.writes(file)) {
+      if (left.test(run) && isEmpty(file) && attachments.isWritten(site, run.top())) {
         idle.add(run.top().id());
       }
     }

@@ -11,7 +11,6 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Run;
-import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.Below;
 import io.varve.image.ExtentKind;
@@ -286,8 +285,8 @@ public final class OpenRun implements Closeable {
     if (keeper == 0 && readElsewhere()) {
       cutTail();
       Path file = site.file(top());
-      throw ServerUse.readers(
-          file, "another program has " + file + " open, and would not see the merged data");
+      throw JobWaitException.forReaders(
+          "another program has " + file + " open, and would not see the merged data");
     }
   }
 

@@ -8,7 +8,6 @@ import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SideMaps;
-import io.varve.engine.internal.vm.ServerUse;
 import io.varve.image.chain.Chain;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -273,8 +272,7 @@ public final class OpenSessions {
     unshare(key);
     try (PoolLocks.Held alone = context.locks().trySessions(site, key.family, true)) {
       if (alone == null) {
-        throw ServerUse.readers(
-            context.locks().lockFile(site),
+        throw JobWaitException.forReaders(
             "another program has the disk, or one that shares layers with it, open");
       }
       return step.run();

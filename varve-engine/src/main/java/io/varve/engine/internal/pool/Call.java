@@ -101,6 +101,11 @@ public final class Call {
     }
   }
 
+  /// Makes the next read see what other processes have committed until now.
+  public static void expireReads() {
+    gotLock();
+  }
+
   /// True if what was read at that time counts as read now.
   ///
   /// @param nanos as [System#nanoTime] tells them

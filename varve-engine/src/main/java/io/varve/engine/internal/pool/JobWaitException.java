@@ -1,38 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
-/// A job cannot go on now; the next run tries again. The message says what it waits for.
+/// A job cannot continue now; the next run retries. The message states what it waits for.
 public final class JobWaitException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  private final boolean blocked;
-  private final boolean forServer;
+  private enum Awaited {
+    TIME,
+    PERSON,
+    SERVER,
+    READERS
+  }
+
+  private final Awaited awaited;
 
   public JobWaitException(String reason) {
-    this(reason, false, false);
+    this(reason, Awaited.TIME);
   }
 
-  private JobWaitException(String reason, boolean blocked, boolean forServer) {
+  private JobWaitException(String reason, Awaited awaited) {
     super(reason);
-    this.blocked = blocked;
-    this.forServer = forServer;
+    this.awaited = awaited;
   }
 
-  /// Time alone does not help: a person has to do something, which the message names.
+  /// A person has to do something, which the message names.
   public static JobWaitException blocked(String reason) {
-    return new JobWaitException(reason, true, false);
+    return new JobWaitException(reason, Awaited.PERSON);
   }
 
-  /// Varve's own server ends the wait, and the message has the cure.
+  /// A server will run the job.
   public static JobWaitException forServer(String reason) {
-    return new JobWaitException(reason, false, true);
+    return new JobWaitException(reason, Awaited.SERVER);
+  }
+
+  /// Another process reads layers of the job.
+  public static JobWaitException forReaders(String reason) {
+    return new JobWaitException(reason, Awaited.READERS);
   }
 
   public boolean isForServer() {
-    return forServer;
+    return awaited == Awaited.SERVER;
+  }
+
+  public boolean isForReaders() {
+    return awaited == Awaited.READERS;
   }
 
   public boolean isBlocked() {
-    return blocked;
+    return awaited == Awaited.PERSON;
   }
 }

@@ -29,7 +29,6 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.verb.CopySource;
 import io.varve.engine.internal.verb.MakeDisk;
-import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.InstantClone;
@@ -191,7 +190,11 @@ final class ClonesImpl implements Clones {
     Resolver.Found found = parts.resolver().disk(disk);
     boolean needed =
         parts.context().read(tx -> FlattenJob.filling(tx, found.disk())).isPresent()
-            && ServerUse.writes(found.site().file(Layers.active(parts.context(), found.disk())));
+            && parts
+                .runners()
+                .writers()
+                .rows()
+                .isWritten(found.site(), Layers.active(parts.context(), found.disk()));
     if (needed) {
       moments.of(disk).close();
     }

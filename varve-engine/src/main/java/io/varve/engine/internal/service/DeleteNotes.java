@@ -2,9 +2,10 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.attach.AttachmentRows;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.vm.ServerUse;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
@@ -34,7 +35,8 @@ final class DeleteNotes {
   }
 
   /// Of the layer that others are merged with.
-  static void ofReader(PoolSite site, LayerRow row, String shown, List<String> notes)
+  static void ofReader(
+      Context context, PoolSite site, LayerRow row, String shown, List<String> notes)
       throws IOException {
     if (inside(site, row) > 0) {
       notes.add(
@@ -42,7 +44,7 @@ final class DeleteNotes {
               .formatted(shown));
     } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
       String note =
-          ServerUse.writes(site.file(row))
+          new AttachmentRows(context).isWritten(site, row)
               ? "varve serve is writing to %s: the disk continues in a new layer, and the merged"
                   + " layer remains as its backing file. The figures exclude writes that the"
                   + " client has not flushed"

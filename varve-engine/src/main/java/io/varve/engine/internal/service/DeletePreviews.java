@@ -5,6 +5,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.open.OpenRun;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Plan;
@@ -30,10 +31,12 @@ import java.util.UUID;
 
 /// Shows the [Plan] that a delete carries out, with what each of its steps moves and frees.
 final class DeletePreviews {
+  private final Context context;
   private final PoolSite site;
   private final Family family;
 
-  DeletePreviews(PoolSite site, Family family) {
+  DeletePreviews(Context context, PoolSite site, Family family) {
+    this.context = context;
     this.site = site;
     this.family = family;
   }
@@ -63,7 +66,7 @@ final class DeletePreviews {
     }
     for (Run run : plan.runs()) {
       steps.add(merge(run));
-      DeleteNotes.ofReader(site, run.top(), shown(run.top()), notes);
+      DeleteNotes.ofReader(context, site, run.top(), shown(run.top()), notes);
       for (LayerRow row : run.gone()) {
         DeleteNotes.ofGone(site, row, shown(row), notes);
       }

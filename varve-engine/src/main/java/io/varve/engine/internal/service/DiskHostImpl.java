@@ -3,33 +3,29 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.job.JobRunner;
-import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Call;
-import io.varve.engine.internal.pool.PendingWrites;
-import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.serve.ServerEndpoint;
 import io.varve.image.qcow2.RedoLogs;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Opens disks for the server.
@@ -41,9 +37,14 @@ final class DiskHostImpl implements DiskHost {
   private final GivenDisks given;
   private final ServedJobs jobs;
   private final JobBacklog backlog;
+  private final AttachmentStore store;
+  private final Attachments attachments;
 
   DiskHostImpl(Parts parts) {
     this.parts = parts;
+    this.store =
+        new AttachmentStore(parts.context(), parts.runners().writers().rows(), parts.resolver());
+    this.attachments = new AttachmentsImpl(parts, store);
     this.given = new GivenDisks(parts);
     this.jobs = new ServedJobs(parts.context(), parts.jobs(), parts.staying());
     this.backlog = new JobBacklog(parts.context());
@@ -57,7 +58,8 @@ final class DiskHostImpl implements DiskHost {
       DiskAddress address =
           new DiskAddress(found.site().row().name(), found.disk().name(), snapshot);
       UUID id = found.disk().id();
-      return new Known(address, snapshot == null ? id.toString() : id + "@" + snapshot);
+      return new Known(
+          address, snapshot == null ? id.toString() : id + "@" + snapshot, found.site().row().id());
     });
   }
 
@@ -69,15 +71,9 @@ final class DiskHostImpl implements DiskHost {
     } catch (IllegalArgumentException _) {
       return null;
     }
-    return Problems.guard(() -> parts.context().read(tx -> address(tx, id)))
-        .map(address -> new Known(address, key))
+    return Problems.guard(() ->
+            parts.context().read(tx -> tx.disk(id).flatMap(disk -> ServedJobs.known(tx, disk))))
         .orElse(null);
-  }
-
-  private static Optional<DiskAddress> address(CatalogTx tx, UUID id) {
-    return tx.disk(id)
-        .flatMap(
-            disk -> tx.pool(disk.pool()).map(pool -> DiskAddress.disk(pool.name(), disk.name())));
   }
 
   @Override
@@ -91,8 +87,8 @@ final class DiskHostImpl implements DiskHost {
   }
 
   @Override
-  public HeldDisk open(DiskAddress source) {
-    HeldDiskImpl disk = openBesideJobs(source);
+  public HeldDisk open(DiskAddress source, Claim claim) {
+    HeldDiskImpl disk = openBesideJobs(source, claim);
     UUID unmapped = disk.opened().unmapped();
     if (unmapped != null) {
       // The next one to open it need not walk.
@@ -103,10 +99,15 @@ final class DiskHostImpl implements DiskHost {
   }
 
   /// A job flushes before it makes room. On a slow store that must not cost a VM its start.
-  private HeldDiskImpl openBesideJobs(DiskAddress source) {
+  private HeldDiskImpl openBesideJobs(DiskAddress source, Claim claim) {
     for (int attempt = 1; true; attempt++) {
       try {
-        return parts.verbs().opening(source, found -> open(found, source));
+        return parts
+            .verbs()
+            .opening(
+                source,
+                found ->
+                    source.snapshot() == null ? attach(found, claim) : openSnapshot(found, source));
       } catch (BusyException e) {
         UUID family = Problems.guard(() -> parts.resolver().disk(source).disk().family());
         if (attempt == MOST_ATTEMPTS || !jobs.isAtWork(family)) {
@@ -116,46 +117,42 @@ final class DiskHostImpl implements DiskHost {
     }
   }
 
-  private HeldDiskImpl open(Resolver.Found found, DiskAddress source) throws IOException {
-    Sources.Opened opened =
-        source.snapshot() == null
-            ? parts.sources().openToGrow(found)
-            : parts.sources().open(found, source, false, UnaryOperator.identity());
-    Runnable closed =
-        source.snapshot() == null ? () -> {} : () -> jobs.readerLeft(found.disk().family());
-    return new HeldDiskImpl(parts.context(), found, opened, closed);
+  private HeldDiskImpl attach(Resolver.Found found, Claim claim) throws IOException {
+    AttachmentStore.Claimed claimed = store.claim(found, claim);
+    try {
+      Sources.Opened opened = parts.sources().openToGrow(found);
+      return new HeldDiskImpl(parts.context(), found, opened, claimed, () -> {});
+    } catch (IOException | RuntimeException e) {
+      if (claimed.created()) {
+        store.release(claimed.attachment());
+      }
+      throw e;
+    }
+  }
+
+  private HeldDiskImpl openSnapshot(Resolver.Found found, DiskAddress source) throws IOException {
+    Sources.Opened opened = parts.sources().open(found, source, false, UnaryOperator.identity());
+    return new HeldDiskImpl(
+        parts.context(), found, opened, null, () -> jobs.readerLeft(found.disk().family()));
   }
 
   @Override
-  public boolean discardPendingWrites(DiskAddress disk) {
-    return Problems.guard(() -> {
-      Resolver.Found found = parts.resolver().disk(disk);
-      // No recovery of the journal: an interrupted snapshot may be waiting for just this.
-      try (PoolLocks.Held _ =
-          parts.context().locks().exclusive(found.site(), found.disk().family())) {
-        boolean discarded = false;
-        for (Path layer : writtenLayers(found)) {
-          discarded |= PendingWrites.discard(layer);
-        }
-        return discarded;
-      }
-    });
+  public Attachments attachments() {
+    return attachments;
   }
 
-  /// The active layer, and the next one of an interrupted snapshot.
-  private List<Path> writtenLayers(Resolver.Found found) {
-    Stream<Path> next =
-        parts
-            .context()
-            .read(tx -> tx.intents(found.site().row().id(), found.disk().family()))
-            .stream()
-            .map(intent -> Args.decode(intent.args()))
-            .filter(args -> found.disk().id().toString().equals(args.textOrNull("disk")))
-            .flatMap(args -> Stream.ofNullable(args.idOrNull("next")))
-            .map(layer -> found.site().file(PoolSite.fileName(layer)));
-    return Stream.concat(Stream.of(file(DiskAddress.parse(found.address()))), next)
-        .filter(Files::exists)
-        .toList();
+  @Override
+  public void register(String address, @Nullable ServerEndpoint server) {
+    parts.runners().writers().register(address, server);
+  }
+
+  @Override
+  public ExportControl exports() {
+    String address = announced();
+    if (address == null) {
+      throw ExportControl.noServer(null);
+    }
+    return Problems.guard(() -> parts.runners().writers().endpoint(address).exports());
   }
 
   @Override
@@ -186,7 +183,7 @@ final class DiskHostImpl implements DiskHost {
   @Override
   public void announce(@Nullable String address) {
     Problems.guard(() -> {
-      parts.runners().book().server().announce(address);
+      parts.runners().writers().announce(address);
       return true;
     });
   }
@@ -194,7 +191,7 @@ final class DiskHostImpl implements DiskHost {
   @Override
   public @Nullable String announced() {
     try {
-      return parts.runners().book().server().address();
+      return parts.runners().writers().homeServer();
     } catch (IOException e) {
       throw Problems.of(e);
     }

@@ -275,11 +275,11 @@ final class DisksImpl implements Disks {
   public DiskView resize(DiskAddress disk, long newSize, boolean allowShrink) {
     return parts
         .verbs()
-        .onDiskOfNobody(
+        .onDisk(
             disk.diskOnly(),
             found -> {
-              UsedDisks.orNameServer(
-                  parts, found, () -> parts.resize().resize(found, newSize, allowShrink));
+              UsedDisks.requireNoGuest(parts, found, null);
+              parts.resize().resize(found, newSize, allowShrink);
               return parts.diskViews().of(parts.resolver().again(found.disk().id(), disk));
             });
   }
@@ -291,9 +291,10 @@ final class DisksImpl implements Disks {
     }
     return parts
         .verbs()
-        .onDiskOfNobody(
+        .onDisk(
             disk.diskOnly(),
             found -> {
+              UsedDisks.requireNoGuest(parts, found, null);
               requireDeletable(found, withSnapshots);
               long time = grace == null ? found.site().row().undeleteMillis() : grace.toMillis();
               if (time > 0) {
@@ -370,7 +371,7 @@ final class DisksImpl implements Disks {
               DiskRow row = found.disk();
               Family family = parts.context().read(tx -> Family.read(tx, row.family()));
               DeletePreview preview =
-                  new DeletePreviews(found.site(), family).ofDisk(row, snapshots);
+                  new DeletePreviews(parts.context(), found.site(), family).ofDisk(row, snapshots);
               return Graces.noted(preview, found.site(), "disks");
             });
   }

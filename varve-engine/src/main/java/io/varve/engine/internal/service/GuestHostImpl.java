@@ -95,16 +95,6 @@ final class GuestHostImpl implements GuestHost {
   }
 
   @Override
-  public boolean isHad(String disk, Path socket) {
-    return Problems.guard(() -> guests.isHad(disk, socket));
-  }
-
-  @Override
-  public List<Long> processes(String disk, Path socket) {
-    return Problems.guard(() -> guests.processesWith(disk, socket));
-  }
-
-  @Override
   public List<String> domains() {
     return Problems.guard(guests::domains);
   }

@@ -2,11 +2,13 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.NextLayer;
@@ -17,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// A disk that the server has open. It remembers of which layers its chain was made, to learn from
 /// the books which of them another program has merged away.
@@ -25,6 +28,7 @@ final class HeldDiskImpl implements HeldDisk {
 
   private final Resolver.Found found;
   private final Sources.Opened opened;
+  private final AttachmentStore.@Nullable Claimed claimed;
   private final Runnable closed;
   private final DiskRecovery recovery;
 
@@ -34,7 +38,13 @@ final class HeldDiskImpl implements HeldDisk {
   private record Held(UUID layer, Path file) {}
 
   /// @param closed called once the files are closed
-  HeldDiskImpl(Context context, Resolver.Found found, Sources.Opened opened, Runnable closed) {
+  HeldDiskImpl(
+      Context context,
+      Resolver.Found found,
+      Sources.Opened opened,
+      AttachmentStore.@Nullable Claimed claimed,
+      Runnable closed) {
+    this.claimed = claimed;
     this.context = context;
 
     this.found = found;
@@ -75,6 +85,16 @@ final class HeldDiskImpl implements HeldDisk {
   @Override
   public UUID disk() {
     return found.disk().id();
+  }
+
+  @Override
+  public @Nullable Attachment attachment() {
+    return claimed == null ? null : claimed.attachment();
+  }
+
+  @Override
+  public boolean isResumed() {
+    return claimed != null && !claimed.created();
   }
 
   @Override

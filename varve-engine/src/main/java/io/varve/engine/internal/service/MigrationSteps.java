@@ -11,6 +11,7 @@ final class MigrationSteps {
 
   static List<MigrationStep> all() {
     List<MigrationStep> steps = new ArrayList<>();
+    steps.add(new AttachmentMigration());
     return steps;
   }
 }

@@ -48,7 +48,7 @@ final class NewVm {
   /// What it writes to while it runs; none where it does not answer.
   private List<VmDisk> disks(VmBook.Entry vm) throws IOException {
     for (long left = START.dividedBy(STEP); ; left--) {
-      try (Runner runner = Runners.connect(vm)) {
+      try (Runner runner = parts.runners().open(vm)) {
         return running(runner);
       } catch (VmGoneException _) {
         if (left == 0) {

@@ -7,6 +7,7 @@ import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
@@ -15,7 +16,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 
 /// Presents the disks that a VM gets from `varve serve` as their active layers, for operations that
 /// treat a served VM like any other.
@@ -58,9 +58,8 @@ final class ServedFiles {
 
   /// While the server is stopped, only the name of the socket is known.
   static boolean isOurs(Parts parts, ServedDisk disk) throws IOException {
-    Path server = parts.runners().book().server().socket();
-    return server == null
-        ? disk.socket().endsWith(DiskHost.NBD_SOCKET)
-        : Objects.equals(disk.socket().getParent(), server.getParent());
+    DiskWriters writers = parts.runners().writers();
+    return writers.serverOf(disk) != null
+        || (writers.homeServer() == null && disk.socket().endsWith(DiskHost.NBD_SOCKET));
   }
 }

@@ -4,33 +4,32 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.vm.GuestAddress;
-import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.regex.Pattern;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the VM behind disks of the server. Its clients do not tell who they are: the VM itself is
-/// asked which disks it has from where.
+/// Finds the VM behind disks of the server. Attachments record the client processes, and each VM
+/// reports which disks it gets from which socket.
 final class ServedGuests {
   private static final String LIBVIRT = "libvirt:";
-  private static final Path PROC = Path.of("/proc");
 
   private final Parts parts;
 
@@ -40,16 +39,21 @@ final class ServedGuests {
 
   /// What a VM has from the server of this home.
   List<ServedDisk> served(RunningVm vm) throws IOException {
-    Path server = parts.runners().book().server().socket();
-    return server == null ? List.of() : GuestAddress.served(vm, server);
+    List<ServedDisk> served = new ArrayList<>();
+    for (ServedDisk disk : vm.served()) {
+      if (parts.runners().writers().serverOf(disk) != null) {
+        served.add(disk);
+      }
+    }
+    return served;
   }
 
   /// Has the server open the disks of a VM that runs. Called without their locks.
-  static void keep(VmBook.Entry entry) {
+  void reserve(VmBook.Entry entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
     try {
       if (address != null) {
-        address.keepDisks();
+        address.reserveDisks(parts.runners().writers());
       }
     } catch (VmException _) {
       // The VM or the server is off.
@@ -72,7 +76,7 @@ final class ServedGuests {
   /// A VM that has its disks from the server is reached by that from now on.
   VmBook.Entry throughServer(VmBook.Entry entry, List<ServedDisk> disks) throws IOException {
     VmBook book = parts.runners().book();
-    String server = Objects.requireNonNull(book.server().address());
+    String server = Objects.requireNonNull(parts.runners().writers().serverOf(disks.getFirst()));
     book.reachBy(entry, new GuestAddress(server, entry.address()).toString());
     return seen(entry.name(), disks);
   }
@@ -126,11 +130,13 @@ final class ServedGuests {
 
   /// True if a revert would reach the guest of this VM to reset it.
   boolean isReached(VmBook.Entry vm) throws IOException {
-    Path server = parts.runners().book().server().socket();
     List<String> disks = vm.lastSeen().stream().map(seen -> seen.address()).toList();
-    return server == null
-        || !OwnServer.is(vm.address())
-        || search(vm.name(), disks, server.resolveSibling(DiskHost.NBD_SOCKET)) != null;
+    return !ServerAddress.is(vm.address())
+        || search(
+                vm.name(),
+                disks,
+                ServerAddress.socket(vm.address()).resolveSibling(DiskHost.NBD_SOCKET))
+            != null;
   }
 
   private @Nullable String search(String vm, List<String> disks, Path socket) throws IOException {
@@ -140,11 +146,11 @@ final class ServedGuests {
       return own.guest();
     }
     for (VmBook.Entry each : parts.runners().book().all()) {
-      if (!OwnServer.is(each.address()) && has(each.address(), disks, socket)) {
+      if (!ServerAddress.is(each.address()) && has(each.address(), disks, socket)) {
         return each.address();
       }
     }
-    for (long process : processes(socket.toString())) {
+    for (long process : clients(row -> disks.contains(row.export().toString()))) {
       for (String address : Runners.addressesOf(process)) {
         if (has(address, disks, socket)) {
           return address;
@@ -154,52 +160,7 @@ final class ServedGuests {
     return null;
   }
 
-  /// Whether a VM has the disk. One that got it while it ran has it not in its command line:
-  /// libvirt tells, or the VM itself.
-  boolean isHad(String disk, Path socket) throws IOException {
-    if (!processesWith(disk, socket).isEmpty()) {
-      return true;
-    }
-    for (VmBook.Entry each : parts.runners().book().all()) {
-      String guest = programOf(each);
-      boolean seen = each.lastSeen().stream().anyMatch(last -> last.address().equals(disk));
-      // A snapshot may have its monitor just now.
-      if (!OwnServer.is(guest)
-          && (has(guest, List.of(disk), socket) || (seen && Call.silent(guest) != null))) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  /// See [io.varve.engine.serve.GuestHost#processes].
-  List<Long> processesWith(String disk, Path socket) throws IOException {
-    List<String> known =
-        parts.runners().book().all().stream().map(ServedGuests::programOf).toList();
-    Pattern named = asExport(disk);
-    List<Long> found = new ArrayList<>();
-    for (long process : processes("")) {
-      String line = String.valueOf(commandLine(PROC.resolve(Long.toString(process))));
-      if ((line.contains(socket.toString()) && named.matcher(line).find())
-          || Runners.addressesOf(process).stream()
-              .filter(address -> address.startsWith(LIBVIRT) || known.contains(address))
-              .anyMatch(address -> has(address, List.of(disk), socket))) {
-        found.add(process);
-      }
-    }
-    return found;
-  }
-
-  /// Finds a disk in QEMU's options, JSON or URIs. A client may leave the pool out.
-  static Pattern asExport(String disk) {
-    int name = disk.indexOf('/') + 1;
-    return Pattern.compile(
-        "(export(name)?=|export['\"]\\s*:\\s*['\"]|:///)(%s)?%s[,?'\"\\x00]"
-            .formatted(
-                Pattern.quote(disk.substring(0, name)), Pattern.quote(disk.substring(name))));
-  }
-
-  private static boolean has(String address, List<String> disks, Path socket) {
+  static boolean has(String address, List<String> disks, Path socket) {
     try (Runner runner = Runners.connect(new VmBook.Entry(address, address))) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
@@ -222,7 +183,7 @@ final class ServedGuests {
   List<String> domains() throws IOException {
     List<String> addresses = new ArrayList<>();
     parts.runners().book().all().forEach(each -> addresses.add(programOf(each)));
-    processes("").forEach(process -> addresses.addAll(Runners.addressesOf(process)));
+    clients(_ -> true).forEach(process -> addresses.addAll(Runners.addressesOf(process)));
     return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
   }
 
@@ -231,29 +192,16 @@ final class ServedGuests {
     return served == null ? vm.address() : served.guest();
   }
 
-  /// Those of QEMU with a text in their command line. A VM that was started with a disk of the
-  /// server has the socket there.
-  private static List<Long> processes(String text) throws IOException {
-    List<Long> found = new ArrayList<>();
-    try (var processes = Files.newDirectoryStream(PROC, "[0-9]*")) {
-      for (Path process : processes) {
-        String line = commandLine(process);
-        if (line != null && line.contains("qemu") && line.contains(text)) {
-          found.add(Long.parseLong(process.getFileName().toString()));
+  /// The running processes that this host's attachments record as clients.
+  private Set<Long> clients(Predicate<Attachment> which) throws IOException {
+    Set<Long> found = new TreeSet<>();
+    for (Attachment row : parts.runners().writers().rows().local(null)) {
+      for (ClientProcess client : row.clients()) {
+        if (which.test(row) && client.isAlive()) {
+          found.add(client.pid());
         }
       }
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
     }
     return found;
-  }
-
-  private static @Nullable String commandLine(Path process) {
-    try {
-      return Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
-    } catch (IOException _) {
-      // It has ended, or belongs to another user.
-      return null;
-    }
   }
 }

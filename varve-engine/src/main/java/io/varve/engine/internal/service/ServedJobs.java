@@ -160,8 +160,9 @@ final class ServedJobs {
     return tx.disksOfFamily(family).stream().flatMap(disk -> known(tx, disk).stream()).toList();
   }
 
-  private static Optional<Known> known(CatalogTx tx, DiskRow disk) {
+  static Optional<Known> known(CatalogTx tx, DiskRow disk) {
     return tx.pool(disk.pool())
-        .map(pool -> new Known(DiskAddress.disk(pool.name(), disk.name()), disk.id().toString()));
+        .map(pool ->
+            new Known(DiskAddress.disk(pool.name(), disk.name()), disk.id().toString(), pool.id()));
   }
 }

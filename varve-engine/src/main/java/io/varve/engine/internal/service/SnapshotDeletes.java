@@ -118,7 +118,8 @@ final class SnapshotDeletes {
     List<Selected> disks = select(found, snapshots, null);
     List<SnapshotRow> rows = disks.stream().flatMap(disk -> disk.storage().stream()).toList();
     Family family = parts.context().read(tx -> Family.read(tx, found.disk().family()));
-    DeletePreview preview = new DeletePreviews(found.site(), family).ofSnapshots(rows);
+    DeletePreview preview =
+        new DeletePreviews(parts.context(), found.site(), family).ofSnapshots(rows);
     if (!rows.isEmpty()) {
       preview = Graces.noted(preview, found.site(), "snapshots");
     }

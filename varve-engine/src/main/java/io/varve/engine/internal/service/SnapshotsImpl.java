@@ -119,9 +119,10 @@ final class SnapshotsImpl implements Snapshots {
     }
     return parts
         .verbs()
-        .onDiskOfNobody(
+        .onDisk(
             snapshot,
             found -> {
+              UsedDisks.requireNoGuest(parts, found, name);
               if (keepAs != null) {
                 names.require(found, keepAs);
                 Room.requireForLayer(parts.context(), found.site());

@@ -5,6 +5,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -16,6 +17,7 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Refuses verbs that need a disk alone, and names the VM that has it.
@@ -37,23 +39,16 @@ final class UsedDisks {
     }
   }
 
-  /// Runs a verb that needs the disk alone, and names the server where a client of that has it.
-  static void orNameServer(Parts parts, Resolver.Found found, Verb verb) throws IOException {
+  /// Like [Verbs#requireNoGuest], with the commands that free a disk that is in use.
+  ///
+  /// @param target the snapshot that the disk is to be reverted to, or null
+  static void requireNoGuest(Parts parts, Resolver.Found found, @Nullable String target)
+      throws IOException {
     try {
-      verb.run();
+      parts.verbs().requireNoGuest(List.of(found));
     } catch (ImageInUseException e) {
-      Path file = found.site().file(Layers.active(parts.context(), found.disk()));
-      try (Runner runner = parts.runners().of(file)) {
-        if (runner != null && runner.isServer()) {
-          throw served(parts, found, null, e);
-        }
-      }
-      throw e;
+      throw refusal(parts, found, target, e);
     }
-  }
-
-  interface Verb {
-    void run() throws IOException;
   }
 
   /// @param target the snapshot that the disk is to go back to, or null

@@ -223,7 +223,7 @@ final class VmDisks {
 
   private Own now(VmBook.Entry entry) throws IOException {
     String vm = entry.name();
-    ServedGuests.keep(entry);
+    guests.reserve(entry);
     VmInventory inventory;
     try (Runner runner = parts.runners().connect(vm)) {
       inventory = VmInventory.of(parts, runner);

@@ -17,7 +17,6 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -56,11 +55,10 @@ record VmInventory(
     for (VmDisk disk : vm.disks()) {
       local.add(new Local(disk, files.disk(disk.file())));
     }
-    Path server = parts.runners().book().server().socket();
     List<ServedDisk> served = new ArrayList<>();
     List<ExcludedDisk> remote = new ArrayList<>();
     for (ServedDisk disk : vm.served()) {
-      if (server != null && Objects.equals(disk.socket().getParent(), server.getParent())) {
+      if (parts.runners().writers().serverOf(disk) != null) {
         served.add(disk);
       } else {
         remote.add(

@@ -17,9 +17,9 @@ import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LiveDisk;
-import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
@@ -300,7 +300,7 @@ final class VmsImpl implements Vms {
       }
       if (own.runs()
           && !coverage.excluded().isEmpty()
-          && OwnServer.is(runners().book().require(name).address())) {
+          && ServerAddress.is(runners().book().require(name).address())) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
             "%s is not part of %s@%s, and varve serve restarts a VM only with all its disks"

@@ -15,9 +15,9 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.GuestAddress;
-import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -200,18 +200,18 @@ final class LiveGroup {
   private String program(Runners runners) throws IOException {
     String vm = args.text("vm");
     String address = runners.book().find(vm).map(VmBook.Entry::address).orElse(vm);
-    return OwnServer.is(address) ? address.replaceFirst("#.*", "") : vm;
+    return ServerAddress.is(address) ? ServerAddress.server(address) : vm;
   }
 
   /// True if Varve's own server has the disks open, or had.
   boolean isServed(Runners runners) throws IOException {
-    return OwnServer.is(program(runners));
+    return ServerAddress.is(program(runners));
   }
 
   /// True if that was killed. The verb that meets this leaves its intent to the next server, which
   /// has to find the layers as they were.
   boolean isServerGone(Runners runners) throws IOException {
-    if (!isServed(runners) || !Runners.isGone(program(runners))) {
+    if (!isServed(runners) || !runners.writers().isGone(program(runners))) {
       return false;
     }
     if (!crashed) {

@@ -15,7 +15,6 @@ import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Standing;
-import io.varve.engine.internal.vm.OwnServer;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -122,7 +121,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       throws IOException {
     List<Ready> ready = ready(runner, disks);
     // Of such a snapshot there is nothing to note but that the server had the disk open.
-    UUID state = automatic && OwnServer.is(runner.name()) ? null : context.newId();
+    UUID state = automatic && runner.isServer() ? null : context.newId();
     List<Taken> all = taken(runner, ready, name, spec, state, automatic);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {

@@ -41,7 +41,8 @@ public final class ChainRefresh {
     // A VM may have been saved while the job ran.
     definitions.dropBackingFiles(site, family);
     if (site.virtual()
-        && (runners.book().server().address() != null || !runners.book().all().isEmpty())) {
+        && (!runners.writers().rows().local(site.row().id()).isEmpty()
+            || !runners.book().all().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
           refresh(site, disk);

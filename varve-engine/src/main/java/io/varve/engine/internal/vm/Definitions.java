@@ -16,6 +16,7 @@ import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
@@ -26,7 +27,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -108,12 +108,13 @@ public final class Definitions {
         return true;
       }
     }
-    Path socket = runners.book().server().socket();
-    return vm.served().stream()
-        .filter(
-            each -> socket == null || Objects.equals(each.socket().getParent(), socket.getParent()))
-        .anyMatch(
-            each -> each.name().equals(disk.address()) || each.name().equals(disk.disk().name()));
+    for (ServedDisk each : vm.served()) {
+      if ((each.name().equals(disk.address()) || each.name().equals(disk.disk().name()))
+          && (runners.writers().homeServer() == null || runners.writers().serverOf(each) != null)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Points the VMs at the new active layers of those disks that have one.
@@ -239,7 +240,7 @@ public final class Definitions {
 
   /// A VM whose disks are served names no files, unless it has also other disks.
   private static boolean mayNameFiles(VmBook.Entry entry, List<Resolver.Found> idle) {
-    return !OwnServer.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
+    return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
   }
 
   private List<VmBook.Entry> defined() throws IOException {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.vm.DiskWriter;
 import io.varve.engine.vm.Freeze;
+import io.varve.engine.vm.GuestControl;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
-import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
@@ -21,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 ///
 /// @param guest the VM's own program
 record FrozenSwitch(
-    GuestAddress address, RunningVm server, RunningVm guest, Duration freezeTimeout) {
+    GuestAddress address, DiskWriter server, GuestControl guest, Duration freezeTimeout) {
   SwitchOutcome run(List<NewLayer> layers) throws VmException {
     try (FreezeNote note = FreezeNote.take(address)) {
       if (note == null || (note.isSet() && !guest.thaw())) {

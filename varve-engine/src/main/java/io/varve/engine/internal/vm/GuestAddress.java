@@ -4,11 +4,9 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmException;
-import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -33,46 +31,31 @@ public record GuestAddress(String server, String guest) {
     return server + "#" + guest;
   }
 
-  /// The disks that a VM has from the server with this socket for its API. Its clients have another
-  /// one beside it.
-  public static List<ServedDisk> served(RunningVm vm, Path socket) throws VmException {
-    return vm.served().stream()
-        .filter(disk -> Objects.equals(disk.socket().getParent(), socket.getParent()))
-        .toList();
-  }
-
-  /// The VM with those disks of the server.
-  RunningVm connect() throws VmException {
-    List<String> disks;
-    try (RunningVm vm = VmLinks.connect(guest)) {
-      disks = names(vm);
-    }
-    if (disks.isEmpty()) {
-      throw new VmGoneException("it has no disk from varve serve any more", null);
-    }
-    return new ServedGuest(this, VmLinks.connect(server + "#" + String.join(",", disks)));
-  }
-
-  /// That of the server's API.
+  /// The server's API socket.
   Path socket() {
-    return Path.of(server.substring(server.indexOf(':') + 1));
+    return ServerAddress.socket(server);
   }
 
-  private List<String> names(RunningVm vm) throws VmException {
-    return served(vm, socket()).stream().map(ServedDisk::name).toList();
-  }
-
-  /// Where the guest runs, its disks are in use, also before it has connected. The server opens
-  /// them then, so that the caller has no lock of theirs.
-  public void keepDisks() throws VmException {
-    List<String> disks;
+  /// Asks the hypervisor which disks the VM gets from the server.
+  ///
+  /// @param onlyRunning return none if the VM is off
+  List<String> disks(boolean onlyRunning) throws VmException {
     try (RunningVm vm = VmLinks.connect(guest)) {
-      disks = vm.state() == VmState.OFF ? List.of() : names(vm);
+      return onlyRunning && vm.state() == VmState.OFF
+          ? List.of()
+          : vm.served().stream()
+              .filter(disk -> ServerAddress.serves(server, disk))
+              .map(ServedDisk::name)
+              .toList();
     }
+  }
+
+  /// Has the server open the disks of a running guest that has not connected. The caller must not
+  /// hold their locks.
+  public void reserveDisks(DiskWriters writers) throws VmException {
+    List<String> disks = disks(true);
     if (!disks.isEmpty()) {
-      try (RunningVm all = VmLinks.connect(server)) {
-        all.keep(disks);
-      }
+      writers.connect(server).reserve(disks);
     }
   }
 }

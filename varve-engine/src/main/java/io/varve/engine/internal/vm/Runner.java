@@ -9,7 +9,7 @@ import io.varve.engine.vm.RunningVm;
 public record Runner(String name, RunningVm vm) implements AutoCloseable {
   /// True for Varve's own server, whose clients are the VMs.
   public boolean isServer() {
-    return OwnServer.is(name);
+    return ServerAddress.is(name);
   }
 
   @Override

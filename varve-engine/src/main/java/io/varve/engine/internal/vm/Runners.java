@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -36,8 +37,10 @@ public final class Runners {
   private final VmBook book;
   private final OwnFiles files;
   private final VmLocator locator;
+  private final DiskWriters writers;
 
-  public Runners(VmBook book, OwnFiles files) {
+  public Runners(VmBook book, OwnFiles files, DiskWriters writers) {
+    this.writers = writers;
     this.book = book;
     this.files = files;
     this.locator = new VmLocator(book, files);
@@ -45,7 +48,9 @@ public final class Runners {
 
   /// @throws io.varve.engine.InvalidRequestException if no driver takes such an address
   public static void requireAddress(String address) {
-    VmLinks.of(address);
+    if (!ServerAddress.is(address) || address.equals(ServerAddress.SCHEME)) {
+      VmLinks.of(address);
+    }
   }
 
   /// The address of another VM that the same program keeps.
@@ -70,6 +75,10 @@ public final class Runners {
     return VmLinks.addressesOf(process);
   }
 
+  public DiskWriters writers() {
+    return writers;
+  }
+
   public VmBook book() {
     return book;
   }
@@ -78,14 +87,14 @@ public final class Runners {
   public Runner connect(String name) throws IOException {
     VmBook.Entry entry = book.require(name);
     if (!entry.hasDefinition()) {
-      return connect(entry);
+      return open(entry);
     }
     Runner guest = locator.connect(entry);
     if (entry.address().equals(entry.guestAddress())) {
       return guest;
     }
     guest.close();
-    return connect(book.require(name));
+    return open(book.require(name));
   }
 
   /// The registered VM that has this identity; empty if there is none.
@@ -102,20 +111,34 @@ public final class Runners {
     VmBook.Entry entry = book.require(name);
     return entry.hasDefinition()
         ? locator.connect(entry)
-        : connect(new VmBook.Entry(name, entry.guestAddress()));
+        : open(new VmBook.Entry(name, entry.guestAddress()));
+  }
+
+  /// Connects to the writer of a VM's disks, which is its hypervisor or a server.
+  public Runner open(VmBook.Entry entry) throws VmException {
+    return ServerAddress.is(entry.address())
+        ? connect(entry, address -> ServedVm.connect(writers, address))
+        : connect(entry);
+  }
+
+  /// Connects to a hypervisor.
+  public static Runner connect(VmBook.Entry entry) throws VmException {
+    return connect(entry, VmLinks::connect);
+  }
+
+  private interface Connector {
+    RunningVm connect(String address) throws VmException;
   }
 
   /// A VM that did not answer is not asked again in the same call.
-  public static Runner connect(VmBook.Entry entry) throws VmException {
+  private static Runner connect(VmBook.Entry entry, Connector connector) throws VmException {
     entry.requireIntact();
     VmException silent = Call.silent(entry.address());
     if (silent != null) {
       throw new VmException(String.valueOf(silent.getMessage()), silent.cure(), silent);
     }
     try {
-      GuestAddress served = GuestAddress.parse(entry.address());
-      return new Runner(
-          entry.name(), served == null ? VmLinks.connect(entry.address()) : served.connect());
+      return new Runner(entry.name(), connector.connect(entry.address()));
     } catch (VmGoneException e) {
       // Varve's own server is in no book.
       throw entry.name().equals(entry.address()) ? e : e.known(entry.name());
@@ -128,7 +151,7 @@ public final class Runners {
   /// The VM that has this file open as a disk, connected; null if no known one has. Varve's own
   /// server counts as one.
   public @Nullable Runner of(Path file) throws IOException {
-    Runner found = serverOf(file);
+    Runner found = attached(file);
     for (VmBook.Entry entry : found == null ? book.all() : List.<VmBook.Entry>of()) {
       found = having(file, entry);
       if (found != null) {
@@ -138,43 +161,15 @@ public final class Runners {
     return found;
   }
 
-  /// Varve's own server, connected, if it has this file open as a disk.
-  public @Nullable Runner serverOf(Path file) throws IOException {
-    String server = book.server().address();
+  /// Connects to the writer that the disk's attachment names, if it has this file open.
+  public @Nullable Runner attached(Path file) throws IOException {
+    String server = serverOf(file);
     return server == null ? null : having(file, new VmBook.Entry(server, server));
   }
 
-  /// What Varve's own server does with the disks of its clients.
-  public enum Server {
-    /// There is none.
-    NONE,
-    /// It is opening a disk, and cannot tell yet which files are in use.
-    OPENS,
-    /// It knows all that it has open.
-    RESTS
-  }
-
-  /// Returns when Varve's own server has closed the disks that its clients have left.
-  public Server server() throws IOException {
-    String server = book.server().address();
-    try (Runner runner = server == null ? null : attempt(new VmBook.Entry(server, server))) {
-      if (runner == null) {
-        return Server.NONE;
-      }
-      return runner.vm().isOpening() ? Server.OPENS : Server.RESTS;
-    }
-  }
-
-  /// True if nobody listens at the address of a server.
-  public static boolean isGone(String server) {
-    try (Runner _ = connect(new VmBook.Entry(server, server))) {
-      return false;
-    } catch (VmGoneException _) {
-      return true;
-    } catch (VmException _) {
-      // It is there, and does not answer.
-      return false;
-    }
+  private @Nullable String serverOf(Path file) throws IOException {
+    Resolver.Found disk = files.disk(file);
+    return disk == null ? null : writers.serverOf(disk);
   }
 
   private @Nullable Runner having(Path file, VmBook.Entry entry) throws IOException {
@@ -206,12 +201,13 @@ public final class Runners {
     if (runner != null) {
       return runner;
     }
+    String server = serverOf(file);
+    if (server != null && !writers.isGone(server)) {
+      return server(file, server, refusal);
+    }
     requireOwnerReachable(file, refusal);
     for (long process : ImageUse.holders(file)) {
       for (String address : VmLinks.addressesOf(process)) {
-        if (OwnServer.is(address)) {
-          return server(file, address, refusal);
-        }
         throw new BusyException(
             ProblemCode.BUSY,
             file + " is open in an unregistered VM (process " + process + ")",
@@ -236,7 +232,7 @@ public final class Runners {
   private void requireOwnerReachable(Path file, ImageInUseException refusal) throws IOException {
     LayerRow layer = files.layer(file);
     for (VmBook.Entry entry : book.all()) {
-      if (layer != null && !OwnServer.is(entry.address()) && book.had(entry, layer.disk())) {
+      if (layer != null && !ServerAddress.is(entry.address()) && book.had(entry, layer.disk())) {
         try (Runner runner = connect(entry.name())) {
           runner.vm().disks();
         } catch (VmGoneException _) {
@@ -263,6 +259,10 @@ public final class Runners {
       if (server != null) {
         return server;
       }
+      if (serverOf(file) == null) {
+        // Its last client has just left.
+        throw refusal;
+      }
       Pause.REAL.pause(BETWEEN_LOOKS);
     }
     throw new BusyException(
@@ -280,7 +280,7 @@ public final class Runners {
   /// Null for a VM that cannot be reached. [#holding] reports it if it is the one.
   private @Nullable Runner attempt(VmBook.Entry entry) throws IOException {
     try {
-      return entry.hasDefinition() ? connect(entry.name()) : connect(entry);
+      return entry.hasDefinition() ? connect(entry.name()) : open(entry);
     } catch (VmException _) {
       return null;
     }

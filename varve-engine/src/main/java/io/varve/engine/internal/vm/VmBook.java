@@ -33,7 +33,6 @@ public final class VmBook {
   private static final String EXPECTED = "expected";
 
   private final Path folder;
-  private final OwnServer server;
   private final Function<String, Optional<UUID>> ids;
 
   /// A disk that a VM had.
@@ -85,13 +84,7 @@ public final class VmBook {
   /// @param ids the id of the disk that has an address
   public VmBook(Path home, Function<String, Optional<UUID>> ids) {
     this.folder = home.resolve(FOLDER);
-    this.server = new OwnServer(home);
     this.ids = ids;
-  }
-
-  /// Varve's own server, which is none of them.
-  public OwnServer server() {
-    return server;
   }
 
   /// All of them, by name.
@@ -111,7 +104,7 @@ public final class VmBook {
 
   /// Varve's own server is found by its address.
   public Optional<Entry> find(String name) throws IOException {
-    if (OwnServer.is(name)) {
+    if (ServerAddress.is(name)) {
       return Optional.of(new Entry(name, name));
     }
     Path file = folder.resolve(name);

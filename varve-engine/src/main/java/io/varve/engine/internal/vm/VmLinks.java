@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.stream.Stream;
 
 /// The drivers at hand; looked for when a verb first needs one.
 final class VmLinks {
@@ -40,7 +41,11 @@ final class VmLinks {
   }
 
   private static List<String> schemes() {
-    return Found.BY_SCHEME.keySet().stream().map(scheme -> scheme + ":WHERE").toList();
+    return Stream.concat(
+            Found.BY_SCHEME.keySet().stream().map(scheme -> scheme + ":"),
+            Stream.of(ServerAddress.SCHEME))
+        .map(scheme -> scheme + "WHERE")
+        .toList();
   }
 
   static boolean storesDefinitions(String address) {

@@ -49,6 +49,11 @@ public final class FeatureBits {
   /// other writer clears the bit, and so invalidates the log.
   public static final long REDO = 1L << 62;
 
+  /// Autoclear, Varve's own: no program has opened this active layer for writing since its
+  /// attachment was revoked. Varve does not maintain it, so it clears the bit like any other
+  /// writer.
+  public static final long UNWRITTEN = 1L << 61;
+
   public static final long KNOWN_INCOMPATIBLE =
       DIRTY | CORRUPT | DATA_FILE | COMPRESSION | EXTENDED_L2;
 

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.export;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+import java.util.List;
+
+/// The operations on the server's exports.
+
+public final class ExportOperations {
+  public static final Operation<ListExports, List<DiskExport>> LIST =
+      Operation.get("listExports", "/exports", ListExports.class)
+          .requires(Permission.VIEW, "Lists the disks and snapshots that the server exports")
+          .returnsList(DiskExport.class);
+
+  public static final Operation<AttachDisk, AttachedDisk> ATTACH =
+      Operation.post("attachDisk", "/exports", AttachDisk.class)
+          .requires(Permission.OPERATE, "Exports a disk or a snapshot")
+          .creates()
+          .returns(AttachedDisk.class);
+
+  public static final Operation<DetachDisk, DetachedDisk> DETACH =
+      Operation.delete("detachDisk", "/exports/{pool}/{disk}", DetachDisk.class)
+          .requires(Permission.OPERATE, "Removes the export of a disk or a snapshot")
+          .returns(DetachedDisk.class);
+
+  public static final Operation<DetachWord, DetachedDisk> DETACH_WORD =
+      Operation.delete("detachWord", "/exports/{word}", DetachWord.class)
+          .requires(Permission.ADMINISTER, "Removes the export of a pool, a pattern or a disk")
+          .returns(DetachedDisk.class);
+
+  public static final Operation<ListOpenDisks, OpenDisks> LIST_OPEN =
+      Operation.get("listOpenDisks", "/open-disks", ListOpenDisks.class)
+          .requires(Permission.ADMINISTER, "Lists the disks that the server has open")
+          .internal()
+          .returns(OpenDisks.class);
+
+  public static final Operation<WriterRequest, WriterReply> WRITER =
+      Operation.post("orderOpenDisks", "/open-disks/{order}", WriterRequest.class)
+          .requires(Permission.ADMINISTER, "Switches, reloads, reserves or reverts open disks")
+          .internal()
+          .returns(WriterReply.class);
+
+  private ExportOperations() {}
+}

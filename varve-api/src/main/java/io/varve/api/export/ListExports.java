@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.export;
+
+import io.varve.api.Doc;
+
+@Doc("Lists the exports.")
+public record ListExports() {}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.export;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+/// The result of a [WriterRequest].
+///
+/// @param pauseNanos for `switch`
+/// @param changed for `look-again`
+import org.jspecify.annotations.Nullable;
+
+@JsonInclude(JsonInclude.Include.NON_NULL)
+public record WriterReply(@Nullable Long pauseNanos, @Nullable Boolean changed) {}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.export;
+
+import java.util.List;
+/// A call of a `ServingWriter` method.
+///
+/// | `order` | fields |
+/// |---|---|
+/// | `switch` | `layers` |
+/// | `look-again` | `device` |
+/// | `settle` | |
+/// | `keep` | `disks` |
+/// | `revert` | `vm`, `disks`, `snapshot`, `keepAs` |
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+public record WriterRequest(
+    String order,
+    List<Layer> layers,
+    @Nullable String device,
+    List<String> disks,
+    @Nullable String vm,
+    @Nullable String snapshot,
+    @Nullable String keepAs) {
+
+  /// An empty overlay that a disk is to switch to.
+  public record Layer(@Nullable String device, @Nullable String file, @Nullable UUID layer) {}
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.attach;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+/// The messages about a disk that is attached.
+import io.varve.engine.serve.Attachment;
+import io.varve.image.words.ShellWord;
+
+public final class AttachmentErrors {
+  private AttachmentErrors() {}
+
+  static String force(Attachment row) {
+    return "varve detach " + ShellWord.of(row.export().toString()) + " --force";
+  }
+
+  /// The state, to follow "is".
+  public static String describe(Attachment row) {
+    String host = "host '" + row.owner().hostName() + "'";
+    return switch (row.state()) {
+      case CONNECTED -> "attached to varve serve on " + host;
+      case AWAITING_RECONNECT -> "reserved for a VM that is waiting for varve serve on " + host;
+      case RESET_PENDING -> "being reverted by varve serve on " + host;
+      case REVOKED -> "detached by force from " + host;
+    };
+  }
+
+  public static BusyException otherHost(Attachment row) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "disk '%s' is %s".formatted(row.export(), describe(row)),
+        "Run the command on that host. If it is down for good, take the disk from it: "
+            + force(row));
+  }
+
+  static BusyException otherServer(Attachment row) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "disk '%s' is attached to another server of this host, %s"
+            .formatted(row.export(), row.owner().server()),
+        "Use that server, or take the disk from it: " + force(row));
+  }
+
+  /// For a disk of this host that no server has open.
+  public static BusyException awaited(Attachment row) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "a VM that had disk '%s' from varve serve may be waiting to reconnect"
+            .formatted(row.export()),
+        "Shut the VM down, start varve serve if it is not running, and try again after 30 seconds."
+            + " Or take the disk from the VM: "
+            + force(row));
+  }
+
+  static BusyException stillOpen(Attachment row) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "the attachment of disk '%s' is revoked, but host '%s' still has its file locked"
+            .formatted(row.export(), row.owner().hostName()),
+        "Stop varve serve there, or evict that host from the shared file system. Then run again: "
+            + force(row));
+  }
+}

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.attach;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PendingWrites;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Waits;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
+import io.varve.image.ImageInUseException;
+import io.varve.image.storage.ImageUse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+/// Applies the transitions of [AttachmentState] to the rows.
+///
+/// A new attachment is written under the family's lock, before its layer is opened. Operations
+/// check the rows under the same lock, so neither can overtake the other.
+import java.util.UUID;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+public final class AttachmentStore {
+  private static final Duration POLL = Duration.ofMillis(50);
+
+  private final Context context;
+  private final AttachmentRows rows;
+  private final Resolver resolver;
+
+  public AttachmentStore(Context context, AttachmentRows rows, Resolver resolver) {
+    this.context = context;
+    this.rows = rows;
+    this.resolver = resolver;
+  }
+
+  /// The result of [#claim].
+  ///
+  /// @param created false if an earlier run of the server left the row
+  public record Claimed(Attachment attachment, boolean created) {}
+
+  /// Attaches a disk to a server, or continues the server's attachment. The caller holds the
+  /// family's lock.
+  ///
+  /// @throws BusyException if another server has the disk, or its guest must be reset first
+  public Claimed claim(Resolver.Found disk, DiskHost.Claim claim) {
+    UUID pool = disk.site().row().id();
+    return context
+        .rows()
+        .change(tx -> {
+          Attachment previous = rows.live(tx, pool, disk.disk().id());
+          if (previous != null) {
+            requireOwn(previous, claim.server());
+            return new Claimed(previous, false);
+          }
+          ClientProcess client = claim.client();
+          if (client == null) {
+            throw new BusyException(
+                ProblemCode.CONFLICT, "disk '" + disk.address() + "' is no longer attached", "");
+          }
+          Attachment created =
+              rows.create(disk, claim.server(), claim.protocol(), Set.of())
+                  .withClients(Set.of(client), false);
+          insert(tx, created);
+          return new Claimed(created, true);
+        });
+  }
+
+  private void requireOwn(Attachment row, String server) {
+    if (!rows.isLocal(row)) {
+      throw AttachmentErrors.otherHost(row);
+    }
+    if (!row.owner().server().equals(server)) {
+      throw AttachmentErrors.otherServer(row);
+    }
+    if (row.needsReset()) {
+      throw new BusyException(
+          ProblemCode.CONFLICT,
+          "disk '" + row.export() + "' is being reverted",
+          "Try again later.");
+    }
+  }
+
+  /// The header mark is about the latest revocation only, so earlier ones lose their claim to it.
+  private void insert(CatalogTx tx, Attachment created) {
+    RowTable<Attachment> table = AttachmentRows.in(tx, created.pool());
+    for (Attachment old : rows.ofDisk(tx, created.pool(), created.disk())) {
+      if (old.content() == Attachment.Content.UNCHANGED) {
+        table.put(old.withContent(Attachment.Content.CHANGED));
+      }
+    }
+    table.put(created);
+  }
+
+  /// See [Attachments#update].
+  public List<Attachment> update(List<Attachment> attachments, UnaryOperator<Attachment> change) {
+    return context
+        .rows()
+        .change(tx -> {
+          List<Attachment> changed = new ArrayList<>();
+          for (Attachment each : attachments) {
+            RowTable<Attachment> table = AttachmentRows.in(tx, each.pool());
+            Attachment now = table.get(each.epoch()).orElse(null);
+            if (now != null && !now.isRevoked()) {
+              changed.add(change.apply(now));
+              table.put(changed.getLast());
+            }
+          }
+          return changed;
+        });
+  }
+
+  /// See [Attachments#restore].
+  public boolean restore(Attachment attachment) {
+    return context
+        .rows()
+        .change(tx -> {
+          Attachment now =
+              AttachmentRows.in(tx, attachment.pool()).get(attachment.epoch()).orElse(null);
+          if (now != null) {
+            return !now.isRevoked();
+          }
+          if (rows.live(tx, attachment.pool(), attachment.disk()) != null) {
+            return false;
+          }
+          insert(tx, attachment);
+          return true;
+        });
+  }
+
+  /// See [Attachments#release].
+  public void release(Attachment attachment) {
+    context.write(tx -> {
+      RowTable<Attachment> table = AttachmentRows.in(tx, attachment.pool());
+      table
+          .get(attachment.epoch())
+          .filter(now -> !now.isRevoked() && now.reset() == null)
+          .ifPresent(now -> table.delete(now.epoch()));
+    });
+  }
+
+  /// See [Attachments#forget].
+  public void forget(Attachment revoked, Set<ClientProcess> processes) {
+    context.write(tx -> {
+      RowTable<Attachment> table = AttachmentRows.in(tx, revoked.pool());
+      table
+          .get(revoked.epoch())
+          .filter(Attachment::isRevoked)
+          .ifPresent(now -> {
+            Set<ClientProcess> left = new HashSet<>(now.clients());
+            left.removeAll(processes);
+            if (left.isEmpty()) {
+              table.delete(now.epoch());
+            } else {
+              table.put(now.withClients(left, false));
+            }
+          });
+    });
+  }
+
+  /// See [Attachments#deleteStale].
+  public void deleteStale() {
+    for (Attachment row : context.read(tx -> rows.all(tx, null))) {
+      if (rows.isStale(row)) {
+        context.write(tx -> AttachmentRows.in(tx, row.pool()).delete(row.epoch()));
+      }
+    }
+  }
+
+  /// See [Attachments#moveServer].
+  public void moveServer(String from, String to) {
+    for (Attachment row : rows.local(null)) {
+      if (row.owner().server().equals(from)) {
+        update(List.of(row), now -> now.withServer(to));
+      }
+    }
+  }
+
+  /// See [Attachments#revoke]. Interrupted operations are not recovered first, because one may be
+  /// waiting for just this.
+  public @Nullable Attachment revoke(Resolver.Found disk) throws IOException {
+    Attachment revoked;
+    try (PoolLocks.Held lock = tryLock(disk)) {
+      revoked = revokeRow(disk);
+      if (lock != null && !ImageUse.of(activeFile(disk)).written()) {
+        return finishWithoutServer(disk, revoked);
+      }
+    }
+    if (revoked != null) {
+      awaitClosed(disk, revoked);
+    }
+    return revoked;
+  }
+
+  /// The lock's holder may be the very host that hangs. The disk then counts as changed.
+  private PoolLocks.@Nullable Held tryLock(Resolver.Found disk) throws IOException {
+    try {
+      return context.locks().exclusive(disk.site(), disk.disk().family());
+    } catch (BusyException _) {
+      return null;
+    }
+  }
+
+  /// Does what a running server does when it closes a revoked disk.
+  ///
+  /// @param revoked null if an earlier call has revoked it
+  private @Nullable Attachment finishWithoutServer(
+      Resolver.Found disk, @Nullable Attachment revoked) throws IOException {
+    boolean lost = false;
+    for (Path layer : writtenLayers(disk)) {
+      lost |= PendingWrites.discard(layer);
+    }
+    if (!lost) {
+      if (revoked != null) {
+        mark(disk);
+      }
+      return revoked;
+    }
+    context.config().progress().warning("discarded the unflushed writes of " + disk.address());
+    UUID pool = disk.site().row().id();
+    List<Attachment> all = context.read(tx -> rows.ofDisk(tx, pool, disk.disk().id()));
+    context.write(tx ->
+        all.stream()
+            .filter(Attachment::isRevoked)
+            .forEach(row ->
+                AttachmentRows.in(tx, pool).put(row.withContent(Attachment.Content.WRITES_LOST))));
+    return revoked != null || all.isEmpty() ? revoked : all.getFirst();
+  }
+
+  /// The active layer, and the next one of an interrupted snapshot.
+  private List<Path> writtenLayers(Resolver.Found found) {
+    Stream<Path> next =
+        context.read(tx -> tx.intents(found.site().row().id(), found.disk().family())).stream()
+            .map(intent -> Args.decode(intent.args()))
+            .filter(args -> found.disk().id().toString().equals(args.textOrNull("disk")))
+            .flatMap(args -> Stream.ofNullable(args.idOrNull("next")))
+            .map(layer -> found.site().file(PoolSite.fileName(layer)));
+    return Stream.concat(Stream.of(activeFile(found)), next).filter(Files::exists).toList();
+  }
+
+  private @Nullable Attachment revokeRow(Resolver.Found disk) {
+    Attachment live = rows.live(disk);
+    return live == null
+        ? null
+        : update(List.of(live), Attachment::revoked).stream().findFirst().orElse(null);
+  }
+
+  private void awaitClosed(Resolver.Found disk, Attachment revoked) throws IOException {
+    long attempts = context.config().lockWait().dividedBy(POLL);
+    while (ImageUse.of(activeFile(disk)).written() && rows.live(disk) == null) {
+      if (attempts-- <= 0) {
+        throw AttachmentErrors.stillOpen(revoked);
+      }
+      Waits.pause(context.config(), POLL);
+    }
+  }
+
+  /// See [Attachments#closeRevoked].
+  public void closeRevoked(Attachment revoked, Runnable close) throws IOException {
+    boolean closed = false;
+    try {
+      Resolver.Found disk = resolver.again(revoked.disk(), revoked.export());
+      try (PoolLocks.Held _ = context.locks().exclusive(disk.site(), disk.disk().family())) {
+        // Unless the layer is still locked, the disk may have changed since it was closed.
+        boolean open = ImageUse.of(activeFile(disk)).written();
+        closed = true;
+        close.run();
+        if (open) {
+          mark(disk);
+        }
+      }
+    } finally {
+      if (!closed) {
+        close.run();
+      }
+    }
+  }
+
+  private void mark(Resolver.Found disk) throws IOException {
+    try {
+      UnwrittenMark.set(activeFile(disk));
+    } catch (ImageInUseException _) {
+      // Another program has the disk now, so it rightly counts as changed.
+    }
+  }
+
+  private Path activeFile(Resolver.Found disk) {
+    Resolver.Found now = resolver.again(disk.disk().id(), DiskAddress.parse(disk.address()));
+    return now.site().file(Layers.active(context, now.disk()));
+  }
+
+  /// See [Attachments#isUnchanged].
+  public boolean isUnchanged(Attachment revoked) throws IOException {
+    Attachment now =
+        context.read(tx -> AttachmentRows.in(tx, revoked.pool()).get(revoked.epoch())).orElse(null);
+    return now != null
+        && now.content() == Attachment.Content.UNCHANGED
+        && context.read(tx -> tx.disk(now.disk())).isPresent()
+        && UnwrittenMark.isSet(activeFile(resolver.again(now.disk(), now.export())));
+  }
+
+  /// See [Attachments#reinstate]. The caller holds the family's exclusive lock.
+  public boolean reinstate(Resolver.Found disk, Attachment revoked, String server)
+      throws IOException {
+    if (!isUnchanged(revoked)) {
+      return false;
+    }
+    Attachment next = rows.create(disk, server, revoked.protocol(), revoked.clients());
+    context.write(tx -> {
+      AttachmentRows.in(tx, revoked.pool()).delete(revoked.epoch());
+      insert(tx, next);
+    });
+    return true;
+  }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.job;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.JobRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.JobWaitException;
+/// Explains a conflict over an image lock if a server is its cause. No safety depends on this.
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.DiskWriters;
+import io.varve.image.ImageInUseException;
+import io.varve.image.storage.ImageUse;
+import java.io.IOException;
+import java.nio.file.Path;
+
+final class LockConflicts {
+  private static final String WRITES =
+      ": image is in use: varve serve is writing to it for a client";
+
+  private final Context context;
+  private final DiskWriters writers;
+
+  LockConflicts(Context context, DiskWriters writers) {
+    this.context = context;
+    this.writers = writers;
+  }
+
+  /// Why a job did not get a file, and what ends the wait.
+  JobWaitException explain(PoolSite site, JobRow job, ImageInUseException conflict) {
+    try {
+      if (isAttached(conflict)) {
+        return JobWaitException.forServer(
+            conflict.file()
+                + WRITES
+                + ". The server runs this job once the client has left, or the disk has another"
+                + " snapshot");
+      }
+      Path file = conflict.file();
+      String reason = Problems.reason(conflict);
+      return file == null || ImageUse.of(file).written()
+          ? new JobWaitException(reason)
+          : explain(site, job, JobWaitException.forReaders(reason));
+    } catch (IOException _) {
+      // The file has been deleted since.
+      return new JobWaitException(Problems.reason(conflict));
+    }
+  }
+
+  /// A server can run a job that its own readers block for other processes.
+  JobWaitException explain(PoolSite site, JobRow job, JobWaitException wait) {
+    try {
+      return wait.isForReaders() && writers.isOpenElsewhere(site.row().id(), job.family())
+          ? JobWaitException.forServer("varve serve has its layers open, and runs this job itself")
+          : wait;
+    } catch (IOException e) {
+      wait.addSuppressed(e);
+      return wait;
+    }
+  }
+
+  /// @throws BusyException if a server writes to the file that an operation did not get
+  void refuseIfAttached(ImageInUseException conflict) throws IOException {
+    if (isAttached(conflict)) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          conflict.file() + WRITES,
+          "Shut the VM down or disconnect the NBD client, then try again. Leave the server"
+              + " running.",
+          conflict);
+    }
+  }
+
+  private boolean isAttached(ImageInUseException conflict) throws IOException {
+    Path file = conflict.file();
+    Resolver.Found disk = file == null ? null : new OwnFiles(context).disk(file);
+    return disk != null
+        && writers.rows().isWritten(disk.site(), Layers.active(context, disk.disk()));
+  }
+}

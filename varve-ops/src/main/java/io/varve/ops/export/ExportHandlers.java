@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.export;
+
+import io.varve.api.ApiException;
+import io.varve.api.export.AttachDisk;
+import io.varve.api.export.AttachedDisk;
+import io.varve.api.export.DiskExport;
+import io.varve.api.export.ExportOperations;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportConfig;
+import io.varve.engine.serve.ExportControl;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.util.List;
+/// Lists and adds exports. A VM's definition is changed by the process that runs the handler, since
+/// the server's user may have no access to libvirt.
+import org.jspecify.annotations.Nullable;
+
+public final class ExportHandlers {
+  private ExportHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(ExportOperations.LIST, (_, context) -> list(context));
+    handlers.add(ExportOperations.ATTACH, ExportHandlers::attach);
+    handlers.add(
+        ExportOperations.DETACH,
+        (request, context) -> {
+          String word = (request.pool() == null ? "" : request.pool() + "/") + request.disk();
+          return new Detach(context, word, request.force()).run(request.vm(), request.live());
+        });
+    handlers.add(
+        ExportOperations.DETACH_WORD,
+        (request, context) ->
+            new Detach(context, request.word(), request.force()).run(request.vm(), request.live()));
+  }
+
+  private static List<DiskExport> list(OperationContext context) {
+    List<String> pools = context.varve().pools().list().stream().map(PoolView::name).toList();
+    return DiskHost.of(context.varve()).exports().list().stream()
+        .filter(export -> pools.contains(DiskAddress.parse(export.disk()).pool()))
+        .map(export ->
+            new DiskExport(
+                export.disk(),
+                new ClientSettings(export).uri(),
+                export.socket().toString(),
+                export.size(),
+                export.writable(),
+                export.clients()))
+        .toList();
+  }
+
+  static void requireVm(boolean live, @Nullable String vm) {
+    if (live && vm == null) {
+      throw ApiException.usage("`live` needs a VM", "add `vm` VM");
+    }
+  }
+
+  /// Exports a disk. If its VM cannot be changed, a new export is removed again.
+  public static AttachedDisk attach(AttachDisk request, OperationContext context)
+      throws IOException {
+    String vm = request.vm();
+    if (vm != null && request.disk().contains("@")) {
+      throw ApiException.usage(
+          "`vm` takes a disk, not a snapshot", "omit `vm` and use the printed options");
+    }
+    requireVm(request.live(), vm);
+    DiskHost host = DiskHost.of(context.varve());
+    ExportControl server = host.exports();
+    // Resolved here, where only the caller's pools are visible.
+    String disk =
+        ExportConfig.isPattern(request.disk())
+            ? request.disk()
+            : host.find(DiskAddress.parse(request.disk())).address().toString();
+    if (vm == null) {
+      return result(server.attach(disk), null, Change.NONE);
+    }
+    boolean existed = server.list().stream().anyMatch(each -> each.disk().equals(disk));
+    ExportControl.Export export = server.attach(disk);
+    try {
+      return result(export, vm, change(host, vm, export, request.live()));
+    } catch (VarveException e) {
+      if (!existed) {
+        undo(server, disk, e);
+      }
+      throw e;
+    }
+  }
+
+  private static void undo(ExportControl server, String disk, VarveException cause)
+      throws IOException {
+    try {
+      server.detach(disk, false);
+    } catch (VarveException second) {
+      throw new RefusedException(
+          cause.code(),
+          "%s; %s stays exported: %s".formatted(cause.reason(), disk, second.reason()),
+          cause.cure(),
+          cause);
+    }
+  }
+
+  /// What happened to the VM; see [AttachedDisk].
+  private record Change(
+      @Nullable String device,
+      boolean live,
+      @Nullable String reason,
+      @Nullable String cure,
+      boolean restartNeeded,
+      boolean hotPluggable) {
+    static final Change NONE = new Change(null, false, null, null, false, false);
+  }
+
+  private static Change change(
+      DiskHost host, String vm, ExportControl.Export export, boolean live) {
+    DiskAddress disk = DiskAddress.parse(export.disk());
+    if (live) {
+      DiskHost.Given given = host.give(vm, disk, export.socket());
+      return new Change(given.device(), given.now(), given.why(), given.cure(), false, false);
+    }
+    DiskHost.Defined defined = host.define(vm, disk, export.socket(), true);
+    return new Change(defined.device(), false, null, null, defined.running(), defined.free());
+  }
+
+  private static AttachedDisk result(
+      ExportControl.Export export, @Nullable String vm, Change change) {
+    ClientSettings settings = new ClientSettings(export);
+    return new AttachedDisk(
+        export.disk(),
+        settings.uri(),
+        export.socket().toString(),
+        export.size(),
+        export.writable(),
+        export.clients(),
+        export.refused(),
+        settings.qemu(),
+        settings.libvirt(),
+        vm,
+        change.device,
+        change.live,
+        change.reason,
+        change.cure,
+        change.restartNeeded,
+        change.hotPluggable);
+  }
+}

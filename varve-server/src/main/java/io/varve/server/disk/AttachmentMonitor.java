@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.disk;
+
+import io.varve.engine.VarveException;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.HashSet;
+import java.util.List;
+/// Keeps the open disks in step with the attachment rows, which other processes and hosts change.
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+final class AttachmentMonitor {
+  private final Attachments attachments;
+  private final OpenDiskTable table;
+  private final InstantSource clock;
+  private final Consumer<String> log;
+  private final Runnable onEvicted;
+  private final Instant graceEnd;
+
+  /// The pools whose revocations are being checked.
+  private final Set<UUID> checking = ConcurrentHashMap.newKeySet();
+
+  /// The last failure that was logged, by epoch.
+  private final Map<UUID, String> logged = new ConcurrentHashMap<>();
+
+  /// The same by pool, for [#poll].
+  private final Map<UUID, String> unreadable = new ConcurrentHashMap<>();
+
+  private volatile boolean starting = true;
+
+  AttachmentMonitor(
+      Attachments attachments,
+      OpenDiskTable table,
+      InstantSource clock,
+      Consumer<String> log,
+      Runnable onEvicted) {
+    this.attachments = attachments;
+    this.table = table;
+    this.clock = clock;
+    this.log = log;
+    this.onEvicted = onEvicted;
+    this.graceEnd = clock.instant().plus(OpenDisk.RECONNECT_GRACE);
+  }
+
+  /// True until the first [#reconcile] has tried every disk.
+  boolean isStarting() {
+    return starting;
+  }
+
+  /// Opens the disks that this server has rows for, and drops the processes that have exited.
+  synchronized void reconcile() throws IOException {
+    try {
+      List<Attachment> own = table.attachments();
+      logged.keySet().retainAll(own.stream().map(Attachment::epoch).toList());
+      for (Attachment row : own) {
+        if (!row.needsReset() && table.find(row.disk().toString()) == null) {
+          reopen(row);
+        }
+      }
+    } finally {
+      starting = false;
+    }
+    for (OpenDisk disk : table.all()) {
+      disk.expire();
+    }
+    attachments.deleteStale();
+    for (Attachment row : attachments.local(null)) {
+      Set<ClientProcess> exited = row.isRevoked() ? exited(row) : Set.of();
+      if (!exited.isEmpty() || (row.isRevoked() && row.clients().isEmpty())) {
+        attachments.forget(row, exited);
+      }
+    }
+  }
+
+  private static Set<ClientProcess> exited(Attachment row) throws IOException {
+    Set<ClientProcess> exited = new HashSet<>();
+    for (ClientProcess process : row.clients()) {
+      if (process.isKnown() && !process.isAlive()) {
+        exited.add(process);
+      }
+    }
+    return exited;
+  }
+
+  private void reopen(Attachment row) throws IOException {
+    try {
+      table.reopen(row);
+    } catch (VarveException e) {
+      if (!e.reason().equals(logged.put(row.epoch(), e.reason()))) {
+        log.accept("cannot reopen %s for its clients: %s".formatted(row.export(), e.reason()));
+      }
+      Set<ClientProcess> awaited = new HashSet<>(row.clients());
+      awaited.removeAll(exited(row));
+      awaited.remove(ClientProcess.UNKNOWN);
+      if (awaited.isEmpty() && clock.instant().isAfter(graceEnd)) {
+        attachments.release(row);
+      }
+    }
+  }
+
+  /// Starts a check of each pool that has open disks. A pool that hangs delays no other.
+  void pollRevocations() {
+    table.entries().stream()
+        .map(disk -> disk.known().pool())
+        .distinct()
+        .filter(checking::add)
+        .forEach(pool -> Thread.ofPlatform().daemon().name("revocations").start(() -> poll(pool)));
+  }
+
+  private void poll(UUID pool) {
+    try {
+      closeRevoked(pool);
+      unreadable.remove(pool);
+    } catch (VarveException e) {
+      // The image locks still exclude other writers.
+      if (!e.reason().equals(unreadable.put(pool, e.reason()))) {
+        log.accept("cannot check the attachments of a pool: " + e.reason());
+      }
+    } finally {
+      checking.remove(pool);
+    }
+  }
+
+  /// Disconnects the clients of the disks whose epochs are revoked, and closes those disks.
+  private void closeRevoked(UUID pool) {
+    List<OpenDisk> disks =
+        table.entries().stream().filter(disk -> disk.known().pool().equals(pool)).toList();
+    Set<UUID> live =
+        attachments.local(pool).stream()
+            .filter(row -> !row.isRevoked())
+            .map(Attachment::epoch)
+            .collect(Collectors.toSet());
+    for (OpenDisk disk : disks) {
+      Attachment row = disk.attachment();
+      if (row != null && !live.contains(row.epoch()) && !disk.restoreRow()) {
+        log.accept("%s was detached by force: disconnecting its clients".formatted(disk.name()));
+        table.closeRevoked(disk);
+        onEvicted.run();
+      }
+    }
+  }
+}

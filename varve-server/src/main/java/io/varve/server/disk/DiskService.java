@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.disk;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportConfig;
+import io.varve.engine.serve.GuestHost;
+import io.varve.engine.serve.ServerEndpoint;
+/// The disk side of a server, independent of protocols. Thread-safe.
+import io.varve.engine.vm.ServingWriter;
+import io.varve.image.device.DeviceClient;
+import io.varve.image.threads.Together;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+public final class DiskService implements ServerEndpoint {
+  private final Varve varve;
+  private final DiskHost host;
+  private final ExportConfig config;
+  private final OpenDiskTable table;
+  private final ClientAdmission admission;
+  private final GuestReverts reverts;
+  private final AttachmentMonitor monitor;
+  private final ExportManager exports;
+  private final LocalWriter writer;
+  private final Consumer<String> log;
+
+  /// @param address by which other processes reach the server
+  /// @param socket where clients connect
+  /// @param clock measures how long clients are awaited
+  public record Settings(
+      Path home, String address, Path socket, InstantSource clock, Consumer<String> log) {}
+
+  public DiskService(Varve varve, Settings settings) throws IOException {
+    GuestHost guests = GuestHost.of(varve);
+    PausedGuests paused = new PausedGuests(guests, settings.socket, this::use);
+    this.varve = varve;
+    this.log = settings.log;
+    this.host = DiskHost.of(varve);
+    this.config = ExportConfig.read(settings.home);
+    this.table = new OpenDiskTable(host, settings.address, settings.clock, log);
+    this.admission = new ClientAdmission(varve, config, table);
+    this.reverts = new GuestReverts(host, guests, table, admission, paused, settings.socket);
+    this.monitor =
+        new AttachmentMonitor(
+            host.attachments(), table, settings.clock, log, paused::connectionsEnded);
+    this.exports =
+        new ExportManager(
+            varve, config, table, admission, settings.socket, paused::connectionsEnded);
+    this.writer = new LocalWriter(host, table, reverts, monitor);
+  }
+
+  /// Becomes the server of the home, and takes over the attachments of its predecessor. Call this
+  /// before any client can connect.
+  public void start() {
+    String previous = host.announced();
+    if (previous != null && !previous.equals(table.server())) {
+      host.attachments().moveServer(previous, table.server());
+    }
+    host.announce(table.server());
+    host.register(table.server(), this);
+  }
+
+  /// Gives a client the disk or snapshot with this name: `pool/disk`, `disk` if only one pool has
+  /// it, or either with `@snapshot`.
+  ///
+  /// @throws NotFoundException if there is no such disk
+  /// @throws VarveException if the client does not get it
+  public DeviceLease connect(String export, DeviceClient client) throws IOException {
+    return admission.connect(export, client);
+  }
+
+  /// The disks that clients may list.
+  public List<DiskView> exportedDisks() {
+    return varve.disks().list(null).stream()
+        .filter(disk -> config.has(DiskAddress.parse(disk.address())))
+        .toList();
+  }
+
+  @Override
+  public ExportManager exports() {
+    return exports;
+  }
+
+  @Override
+  public ServingWriter writer() {
+    return writer;
+  }
+
+  /// The disks and snapshots that are open.
+  public List<ServingWriter.Export> openDisks() {
+    return writer.status().open();
+  }
+
+  /// Request statistics since the server started, by [DiskHost.Known#key].
+  public Map<String, DiskMeter> meters() {
+    return table.meters();
+  }
+
+  /// The disks and snapshots that are exported by name or have meters, unless they were deleted.
+  public Collection<DiskHost.Known> named() {
+    Map<String, DiskHost.Known> named = new TreeMap<>();
+    for (String key : table.meters().keySet()) {
+      String[] parts = key.split("@", 2);
+      DiskHost.Known disk = host.find(parts[0]);
+      if (disk != null) {
+        DiskAddress address = parts.length == 1 ? disk.address() : disk.address().at(parts[1]);
+        named.put(key, new DiskHost.Known(address, key, disk.pool()));
+      }
+    }
+    for (String word : config.words()) {
+      DiskHost.Known disk = word.contains("/") && !ExportConfig.isPattern(word) ? find(word) : null;
+      if (disk != null) {
+        named.put(disk.key(), disk);
+      }
+    }
+    return named.values();
+  }
+
+  private DiskHost.@Nullable Known find(String address) {
+    try {
+      return host.find(DiskAddress.parse(address));
+    } catch (VarveException _) {
+      // It was deleted or renamed, or its pool is unavailable.
+      return null;
+    }
+  }
+
+  private PausedGuests.DiskUse use(String export) {
+    DiskHost.Known known = find(export);
+    if (known == null) {
+      return PausedGuests.DiskUse.IDLE;
+    }
+    if (host.attachments().list(known.address()).stream().anyMatch(Attachment::needsReset)) {
+      return PausedGuests.DiskUse.AWAITS_RESET;
+    }
+    OpenDisk disk = table.find(known.key());
+    return disk != null && disk.clients() > 0
+        ? PausedGuests.DiskUse.CONNECTED
+        : PausedGuests.DiskUse.IDLE;
+  }
+
+  /// Reopens the disks of awaited clients, and stops awaiting those that have exited.
+  public void reconcile() throws IOException {
+    monitor.reconcile();
+  }
+
+  /// See [DiskHost#removeOrphanedLogs].
+  public void removeOrphanedLogs() {
+    host.removeOrphanedLogs();
+  }
+
+  /// Starts closing the disks whose attachments another process has revoked.
+  public void pollRevocations() {
+    monitor.pollRevocations();
+  }
+
+  /// Resets and resumes the guests of interrupted reverts.
+  public void finishReverts() {
+    reverts.finishInterrupted(log);
+  }
+
+  /// Resumes the guests that were paused because the server was away.
+  public void resumePaused() {
+    reverts.resumePaused(log);
+  }
+
+  /// Thaws the guests that an interrupted snapshot left frozen.
+  public void thawAbandoned() {
+    reverts.thawAbandoned(log);
+  }
+
+  /// Runs the jobs that are waiting on layers of served disks.
+  public void runJobs(Consumer<String> failures) {
+    Set<String> read =
+        table.entries().stream()
+            .map(disk -> disk.known().key().split("@", 2)[0])
+            .collect(Collectors.toSet());
+    host.runJobs(disk -> jobUse(disk, read), failures);
+  }
+
+  private DiskHost.Use jobUse(DiskHost.Known disk, Set<String> read) {
+    if (table.find(disk.key()) != null) {
+      return DiskHost.Use.OPEN;
+    }
+    if (host.attachments().list(disk.address()).stream()
+        .anyMatch(row -> !row.isRevoked() && row.owner().server().equals(table.server()))) {
+      return DiskHost.Use.AWAITED;
+    }
+    // In a pool that is exported as a whole, VMs may open the files of other disks themselves.
+    boolean hadClient = table.meters().containsKey(disk.key()) && config.has(disk.address());
+    if (hadClient || config.words().contains(disk.address().toString())) {
+      return DiskHost.Use.RESTING;
+    }
+    return read.contains(disk.key()) ? DiskHost.Use.READ : DiskHost.Use.NONE;
+  }
+
+  /// Flushes and closes all disks. Their clients are awaited by the next server.
+  ///
+  /// @param frontEnds closes all connections, and returns when they have released their devices
+  public void stop(Closeable frontEnds) throws IOException {
+    table.beginStop();
+    try {
+      frontEnds.close();
+      Together.each(table.entries(), OpenDisk::finishStop);
+      if (table.attachments().isEmpty()) {
+        host.announce(null);
+      }
+    } finally {
+      host.register(table.server(), null);
+    }
+  }
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.disk;
+
+import io.varve.image.device.BlockDevice;
+import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
+/// Measures the requests to a disk, and can hold back its changes. Thread-safe.
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.locks.StampedLock;
+import org.jspecify.annotations.Nullable;
+
+final class GatedDevice implements BlockDevice {
+  private final BlockDevice device;
+  private final DiskMeter meter;
+  private final StampedLock gate = new StampedLock();
+
+  GatedDevice(BlockDevice device, DiskMeter meter) {
+    this.device = device;
+    this.meter = meter;
+  }
+
+  /// Blocks changes until it is closed.
+  interface Hold extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  /// Waits for the changes in flight, and blocks later ones. Reads and flushes continue.
+  Hold hold() {
+    long stamp = gate.writeLock();
+    return () -> gate.unlockWrite(stamp);
+  }
+
+  @Override
+  public long size() {
+    return device.size();
+  }
+
+  @Override
+  public boolean readOnly() {
+    return device.readOnly();
+  }
+
+  private static long length(ByteBuffer[] buffers) {
+    long length = 0;
+    for (ByteBuffer buffer : buffers) {
+      length += buffer.remaining();
+    }
+    return length;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer... targets) throws IOException {
+    long start = System.nanoTime();
+    long length = length(targets);
+    device.read(offset, targets);
+    meter.record(DiskMeter.Request.READ, start, length);
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer... sources) throws IOException {
+    long start = System.nanoTime();
+    long length = length(sources);
+    long stamp = gate.readLock();
+    try {
+      device.write(offset, sources);
+    } finally {
+      gate.unlockRead(stamp);
+    }
+    meter.record(DiskMeter.Request.WRITE, start, length);
+  }
+
+  @Override
+  public void flush() throws IOException {
+    long start = System.nanoTime();
+    device.flush();
+    meter.record(DiskMeter.Request.FLUSH, start, 0);
+  }
+
+  @Override
+  public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast)
+      throws IOException {
+    long start = System.nanoTime();
+    long stamp = gate.readLock();
+    try {
+      if (!device.zero(offset, length, mayUnmap, onlyFast)) {
+        return false;
+      }
+    } finally {
+      gate.unlockRead(stamp);
+    }
+    meter.record(DiskMeter.Request.ZERO, start, length);
+    return true;
+  }
+
+  @Override
+  public void discard(long offset, long length) throws IOException {
+    long start = System.nanoTime();
+    long stamp = gate.readLock();
+    try {
+      device.discard(offset, length);
+    } finally {
+      gate.unlockRead(stamp);
+    }
+    meter.record(DiskMeter.Request.TRIM, start, length);
+  }
+
+  @Override
+  public Extent status(long offset, long maxLength) throws IOException {
+    return device.status(offset, maxLength);
+  }
+
+  @Override
+  public List<String> bitmaps() {
+    return device.bitmaps();
+  }
+
+  @Override
+  public @Nullable DirtyRange nextDirty(String bitmap, long offset) throws IOException {
+    return device.nextDirty(bitmap, offset);
+  }
+}
