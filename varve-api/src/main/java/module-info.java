@@ -14,6 +14,14 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.copy to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.doctor to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.job to
       io.varve.cli,
       io.varve.ops,
@@ -26,7 +34,15 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.schedule to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.snapshot to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.system to
       io.varve.cli,
       io.varve.ops,
       io.varve.server;

@@ -17,6 +17,9 @@ module io.varve.ops {
       io.varve.cli,
       io.varve.server,
       tools.jackson.databind;
+  exports io.varve.ops.copy to
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.ops.dispatch to
       io.varve.cli,
       io.varve.server;
@@ -30,6 +33,9 @@ module io.varve.ops {
       io.varve.cli,
       io.varve.server;
   exports io.varve.ops.pool to
+      io.varve.cli,
+      io.varve.server;
+  exports io.varve.ops.system to
       io.varve.cli,
       io.varve.server;
   exports io.varve.ops.vm to

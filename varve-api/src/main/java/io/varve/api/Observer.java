@@ -13,4 +13,8 @@ public interface Observer {
 
   /// Called once for each of the response's warnings, also if the request fails afterwards.
   default void warning(String message) {}
+
+  /// Receives a part of the result early, such as one event of an upkeep. Only a request that runs
+  /// in this process does that.
+  default void event(Record event) {}
 }

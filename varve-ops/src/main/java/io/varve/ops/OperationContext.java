@@ -33,6 +33,9 @@ public interface OperationContext {
   /// Adds a warning to the response.
   void warn(String message);
 
+  /// Passes a part of the result to a caller in this process, before the handler returns.
+  void event(Record event);
+
   /// Names a pool that the request affects, so that callers who are limited to it see the audit
   /// record. The dispatcher does this for the request's `pool` and `disk` fields.
   void concerns(String pool);

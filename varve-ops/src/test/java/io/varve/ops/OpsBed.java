@@ -25,12 +25,15 @@ public final class OpsBed implements AutoCloseable {
   private final Dispatcher dispatcher;
 
   public OpsBed(Path folder) throws IOException {
+    this(folder, InstantSource.system());
+  }
+
+  public OpsBed(Path folder, InstantSource clock) throws IOException {
     Path home = Files.createDirectories(folder.resolve("home"));
     this.folder = folder;
-    this.varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)));
+    this.varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withClock(clock));
     this.dispatcher =
-        new Dispatcher(
-            new Dispatcher.Environment(() -> varve, home, InstantSource.system(), System.getenv()));
+        new Dispatcher(new Dispatcher.Environment(() -> varve, home, clock, System.getenv()));
   }
 
   /// A caller with a token.

@@ -23,7 +23,7 @@ public record Job(
     @Doc("When it was queued.") Instant created,
     @Doc("When it first ran.") @Nullable Instant started,
     @Doc("When it finished, failed or was cancelled.") @Nullable Instant ended,
-    @Doc("True if only `varve serve` can finish it.") boolean waitsForServer) {
+    @Doc("True if only 'varve serve' can finish it.") boolean waitsForServer) {
   /// True if it has failed or is blocked.
   public boolean needsAction() {
     return state == JobState.FAILED || state == JobState.BLOCKED;

@@ -5,7 +5,6 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.SpaceAccount;
 import io.varve.engine.model.TreeNode;
 import java.util.Collection;
@@ -109,18 +108,5 @@ final class Accounts {
             .with("indexBytes", account.indexBytes())
             .with("allocatedBytes", account.allocatedBytes())
             .with("freedIfDeletedBytes", account.freedIfDeleted());
-  }
-
-  static Object shape(PoolSpace space, long states) {
-    return Shapes.shape()
-        .with("virtualBytes", space.virtualBytes())
-        .with("dataBytes", space.dataBytes())
-        .with("sharedBytes", space.sharedBytes())
-        .with("deadBytes", space.deadBytes())
-        .with("indexBytes", space.indexBytes())
-        .with("allocatedBytes", space.allocatedBytes())
-        .with("unreadLayers", space.unread())
-        .with("waitingBytes", space.waitingBytes())
-        .with("vmStateBytes", states);
   }
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.model.AdoptReport;
-import io.varve.engine.model.AdoptSpec;
+import io.varve.api.doctor.AdoptDisk;
+import io.varve.api.doctor.AdoptedFile;
+import io.varve.api.doctor.Adoption;
+import io.varve.api.doctor.DoctorOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -70,36 +72,31 @@ final class AdoptAction extends Action {
 
   @Override
   void run(Session session) {
-    Target target = Target.of(session.varve(), name);
-    List<AdoptSpec.Top> tops = new ArrayList<>();
-    tops.add(new AdoptSpec.Top(target.name(), absolute(files.getFirst())));
-    for (String each : also) {
-      tops.add(other(each, target.pool()));
-    }
-    List<Path> bases = files.stream().skip(1).map(AdoptAction::absolute).toList();
-    AdoptSpec spec = new AdoptSpec(target.pool(), tops, bases, snapshots, copy, dryRun);
-    AdoptReport report = session.varve().upkeep().adopt(spec);
-    session.answer(Shapes.adopted(report), lines(report));
+    DiskAddress address = DiskAddress.parseDisk(name);
+    List<String> paths = files.stream().map(file -> HostPaths.of(session, file)).toList();
+    AdoptDisk request =
+        new AdoptDisk(
+            address.pool(),
+            address.disk(),
+            paths.getFirst(),
+            paths.subList(1, paths.size()),
+            also.stream().map(each -> withServerPath(session, each)).toList(),
+            snapshots,
+            copy,
+            dryRun);
+    Adoption report = session.call(DoctorOperations.ADOPT, request);
+    session.answer(report, lines(report));
   }
 
-  private static Path absolute(Path file) {
-    return file.toAbsolutePath().normalize();
+  /// Makes the file of `NAME=FILE` absolute.
+  private static String withServerPath(Session session, String text) {
+    int file = text.indexOf('=') + 1;
+    return file <= 1
+        ? text
+        : text.substring(0, file) + HostPaths.of(session, Path.of(text.substring(file)));
   }
 
-  private static AdoptSpec.Top other(String text, String pool) {
-    int equals = text.indexOf('=');
-    if (equals <= 0) {
-      throw new UsageException(
-          "--also: '" + text + "' is not NAME=FILE", "write: --also web2=web2.qcow2");
-    }
-    String name = text.substring(0, equals);
-    if (name.startsWith(pool + "/")) {
-      name = name.substring(pool.length() + 1);
-    }
-    return new AdoptSpec.Top(name, absolute(Path.of(text.substring(equals + 1))));
-  }
-
-  private List<String> lines(AdoptReport report) {
+  private List<String> lines(Adoption report) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "%s %s%s into pool %s"
@@ -108,7 +105,7 @@ final class AdoptAction extends Action {
                 report.done() ? "" : "would be ",
                 copy ? "copied" : "moved",
                 report.pool()));
-    for (AdoptReport.File file : report.files()) {
+    for (AdoptedFile file : report.files()) {
       lines.add(
           "  %s%s  %s"
               .formatted(
@@ -129,13 +126,13 @@ final class AdoptAction extends Action {
     return lines;
   }
 
-  private static boolean isPlain(@Nullable Path path) {
+  private static boolean isPlain(@Nullable String path) {
     return PLAIN.matcher(String.valueOf(path)).matches();
   }
 
   /// How the VM learns where its disk is now. A definition of libvirt may name each file of the
   /// chain.
-  private static List<String> opened(List<AdoptReport.File> files) {
+  private static List<String> opened(List<AdoptedFile> files) {
     String first = "  next: point the VM at the new file";
     String changes =
         files.stream()

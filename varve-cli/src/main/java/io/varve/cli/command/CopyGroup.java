@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.FailedTransfer;
+import io.varve.api.copy.ForgetReplicas;
+import io.varve.api.copy.ForgottenReplicas;
+import io.varve.api.copy.ListReplicas;
+import io.varve.api.copy.Replica;
+import io.varve.api.copy.ReplicaList;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.Transfer;
+import io.varve.api.copy.Transfers;
+import io.varve.api.copy.UnreadablePool;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.Copies;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.VarveException;
-import io.varve.engine.model.CopyOutcome;
-import io.varve.engine.model.CopyView;
-import io.varve.engine.model.Count;
+import io.varve.ops.copy.Destination;
+import io.varve.ops.copy.TransferResults;
 import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.UUID;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -79,121 +82,39 @@ final class CopyGroup {
     @Option(names = "--no-snapshot", description = "send only existing snapshots")
     boolean none;
 
-    private final List<String> lines = new ArrayList<>();
-    private final List<Shapes.Shape> shapes = new ArrayList<>();
-    private final List<UUID> jobs = new ArrayList<>();
-    private final Map<String, VarveException> failures = new LinkedHashMap<>();
-
     @Override
-    void run(Session session) throws Exception {
-      CopyPlace place = CopyPlace.parse(to);
-      session.varve().vms().recover();
-      List<String> disks = session.varve().copies().disks(what);
-      if (disks.isEmpty()) {
-        throw new UsageException(
-            "pool " + what + " has no disks", "name another pool, or create a disk first");
+    void run(Session session) {
+      Transfers result =
+          session.call(
+              CopyOperations.SEND,
+              new SendDisks(what, to, follow, none, session.terminal().tty().err()));
+      List<String> lines = new ArrayList<>();
+      for (Transfer transfer : result.copies()) {
+        lines.add(transfer.disk() + ": " + TransferResults.describe(transfer, session::size));
+        transfer.warnings().forEach(warning -> lines.add("  note: " + warning));
+        if (!transfer.omitted().isEmpty()) {
+          lines.add("  note: " + omitted(transfer.omitted()));
+        }
       }
-      if (disks.size() > 1 && place.disk() != null) {
-        throw new UsageException(
-            "%s disks cannot all be named '%s'".formatted(disks.size(), place.disk()),
-            "give only the pool as the destination");
+      for (FailedTransfer failure : result.failed()) {
+        lines.add("! %s: %s".formatted(failure.disk(), failure.reason()));
+        if (!failure.cure().isEmpty()) {
+          lines.add("  cure: " + Problems.cure(failure.cure()));
+        }
       }
-      Copies.Snapshotting policy =
-          none ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
-      new CopyRun(session, disks, policy, !session.terminal().tty().err())
-          .send(
-              disks,
-              place,
-              new Copies.Listener() {
-                @Override
-                public void sent(CopyOutcome outcome) {
-                  lines.add(outcome.disk() + ": " + describe(session, outcome, place));
-                  outcome.warnings().forEach(warning -> lines.add("  note: " + warning));
-                  if (!outcome.omitted().isEmpty()) {
-                    lines.add("  note: " + omitted(outcome.omitted()));
-                  }
-                  shapes.add(shape(outcome, place));
-                  jobs.addAll(outcome.jobs());
-                }
-
-                @Override
-                public void failed(String disk, VarveException why) {
-                  failures.put(disk, why);
-                  lines.add("! %s: %s".formatted(disk, why.reason()));
-                  if (!why.cure().isEmpty()) {
-                    lines.add("  cure: " + Problems.cure(why.cure()));
-                  }
-                }
-              });
-      List<String> limits = List.of();
       if (follow) {
-        session.varve().copies().follow(what, place.toString(), true);
         lines.add("'varve upkeep' updates the replicas from now on");
-        limits = LayerLimitWarnings.ofFollowed(session, disks);
       }
-      if (shapes.isEmpty()
-          && failures.values().stream().map(VarveException::reason).distinct().count() == 1) {
-        LayerLimitWarnings.print(session, limits);
-        throw failures.values().iterator().next();
-      }
-      List<Shapes.Shape> failed = new ArrayList<>();
-      failures.forEach((disk, why) -> failed.add(failure("disk", disk, why)));
-      session.answer(
-          Shapes.list("copies", shapes).with("failed", failed).with("warnings", limits), lines);
-      LayerLimitWarnings.print(session, limits);
-      LeftJobs.run(session, jobs, false);
-      if (!failures.isEmpty()) {
+      session.answer(result, lines);
+      VmText.warnings(session, result.warnings());
+      if (!result.failed().isEmpty()) {
         session.exitWith(ExitCode.ERROR);
       }
     }
   }
 
-  private static Shapes.Shape failure(String key, String subject, VarveException why) {
-    return Shapes.shape()
-        .with(key, subject)
-        .with("code", why.code().name())
-        .with("reason", why.reason())
-        .with("cure", why.cure());
-  }
-
   private static String omitted(List<String> snapshots) {
     return "not replicated (not on the current branch): @" + String.join(", @", snapshots);
-  }
-
-  static String describe(Session session, CopyOutcome outcome, CopyPlace place) {
-    if (outcome.snapshot() == null) {
-      return "nothing was sent to " + place;
-    }
-    if (outcome.sent().isEmpty()) {
-      return outcome.upToDate()
-          ? "nothing has changed since @%s, which %s has".formatted(outcome.snapshot(), place)
-          : "%s already has @%s; later changes were not sent".formatted(place, outcome.snapshot());
-    }
-    return "sent %s to %s, up to @%s: %s%s"
-        .formatted(
-            Count.of(outcome.sent().size(), "snapshot"),
-            place,
-            outcome.sent().getLast(),
-            session.size(outcome.sentBytes()),
-            outcome.resumedBytes() == 0
-                ? ""
-                : ", resumed after %s".formatted(session.size(outcome.resumedBytes())));
-  }
-
-  private static Shapes.Shape shape(CopyOutcome outcome, CopyPlace place) {
-    return Shapes.shape()
-        .with("disk", outcome.disk())
-        .with("to", place.toString())
-        .with("base", outcome.base())
-        .with("sent", outcome.sent())
-        .with("sentBytes", outcome.sentBytes())
-        .with("resumedBytes", outcome.resumedBytes())
-        .with("jobs", Shapes.ids(outcome.jobs()))
-        .with("snapshot", outcome.snapshot())
-        .with("upToDate", outcome.upToDate())
-        .with("warnings", outcome.warnings())
-        .with("problem", outcome.problem())
-        .with("omitted", outcome.omitted());
   }
 
   /// Receives disks.
@@ -223,7 +144,7 @@ final class CopyGroup {
             "standard input is a terminal, not a sender",
             "run this on the sending host: varve disk send DISK HOST:" + pool);
       }
-      CopyPlace place = CopyPlace.parse(pool);
+      Destination place = Destination.parse(pool);
       session
           .varve()
           .copies()
@@ -247,8 +168,7 @@ final class CopyGroup {
   static final class ListAll extends Action {
     @Override
     void run(Session session) {
-      Map<String, VarveException> unreadable = new LinkedHashMap<>();
-      List<CopyView> copies = session.varve().copies().list(unreadable::put);
+      ReplicaList list = session.call(CopyOperations.LIST, new ListReplicas(null, null, null));
       Table table =
           new Table(
               Column.left("DISK"),
@@ -258,14 +178,14 @@ final class CopyGroup {
               Column.right("BEHIND"),
               Column.left("AUTOMATIC"));
       List<String> problems = new ArrayList<>();
-      for (CopyView copy : copies) {
+      for (Replica copy : list.copies()) {
         table.row(
             copy.disk(),
             copy.to(),
             copy.base() == null ? "-" : "@" + copy.base(),
             copy.last() == null ? "-" : session.time(copy.last()),
             copy.behind(),
-            copy.following() ? "yes" : "no");
+            copy.follows() ? "yes" : "no");
         if (copy.problem() != null) {
           problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
         }
@@ -274,34 +194,17 @@ final class CopyGroup {
               "note: %s to %s: %s".formatted(copy.disk(), copy.to(), omitted(copy.omitted())));
         }
       }
-      List<Shapes.Shape> skipped = new ArrayList<>();
-      unreadable.forEach((pool, why) -> {
-        skipped.add(failure("pool", pool, why));
-        session.note("! replicas of pool %s are not listed: %s".formatted(pool, why.reason()));
-      });
-      session.answer(
-          Shapes.list("copies", copies.stream().map(CopyGroup::shape).toList())
-              .with("unreadablePools", skipped),
-          table,
-          "no replicas yet: varve disk send DISK HOST:POOL");
+      for (UnreadablePool pool : list.unreadablePools()) {
+        session.note(
+            "! replicas of pool %s are not listed: %s".formatted(pool.pool(), pool.reason()));
+      }
+      session.answer(list, table, "no replicas yet: varve disk send DISK HOST:POOL");
       if (!session.script()) {
         session.also(problems);
       } else {
         problems.forEach(session::note);
       }
     }
-  }
-
-  private static Shapes.Shape shape(CopyView copy) {
-    return Shapes.shape()
-        .with("disk", copy.disk())
-        .with("to", copy.to())
-        .with("base", copy.base())
-        .with("last", copy.last() == null ? null : copy.last().toString())
-        .with("behind", copy.behind())
-        .with("problem", copy.problem())
-        .with("follows", copy.following())
-        .with("omitted", copy.omitted());
   }
 
   /// Forgets a replica.
@@ -323,24 +226,9 @@ final class CopyGroup {
 
     @Override
     void run(Session session) {
-      String place = CopyPlace.parse(to).toString();
-      Copies copies = session.varve().copies();
-      boolean followed = copies.follow(what, place, false);
-      List<String> disks = List.of();
-      try {
-        disks = copies.disks(what);
-      } catch (NotFoundException e) {
-        // What was followed and then deleted has no snapshots to release.
-        if (!followed) {
-          throw e;
-        }
-      }
-      for (String disk : disks) {
-        copies.forget(DiskAddress.parseDisk(disk), place);
-      }
+      ForgottenReplicas result = session.call(CopyOperations.FORGET, new ForgetReplicas(what, to));
       session.answer(
-          Shapes.shape().with("forgotten", what).with("to", place),
-          "%s: no longer replicated to %s; the replicas stay".formatted(what, place));
+          result, "%s: no longer replicated to %s; the replicas stay".formatted(what, result.to()));
     }
   }
 }

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.doctor.Examination;
+import io.varve.api.doctor.ExaminePools;
+import io.varve.api.doctor.Finding;
+import io.varve.api.doctor.PoolFindings;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DoctorReport;
-import io.varve.engine.model.DoctorReport.Ailment;
-import io.varve.engine.model.DoctorSpec;
-import io.varve.engine.model.PoolView;
+import io.varve.ops.Enums;
 import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -51,53 +54,40 @@ final class DoctorAction extends Action {
 
   @Override
   void run(Session session) {
-    List<String> names =
-        pools.isEmpty()
-            ? session.varve().pools().list().stream().map(PoolView::name).toList()
-            : pools;
-    List<DoctorReport> reports = new ArrayList<>();
+    session.looking(
+        pools.isEmpty() ? "checking all pools" : "checking pool " + String.join(", ", pools));
+    Examination result = session.call(DoctorOperations.EXAMINE, new ExaminePools(pools, fix, deep));
     List<String> lines = new ArrayList<>();
-    for (String name : names) {
-      session.looking("checking pool " + name);
-      DoctorReport report = session.varve().upkeep().doctor(name, new DoctorSpec(fix, deep));
-      reports.add(report);
-      lines.addAll(session.script() ? table(report) : text(report));
-    }
+    result.pools().forEach(pool -> lines.addAll(session.script() ? table(pool) : text(pool)));
     if (!session.script()) {
-      session.varve().pools().list().stream()
-          .filter(pool -> names.contains(pool.name()))
-          .forEach(pool -> lines.addAll(StoreWarning.of(session, pool.path())));
+      result.lowSpace().forEach(low -> lines.add(PoolText.lowSpace(session, low)));
+      if (result.pools().isEmpty()) {
+        lines.add("there are no pools: varve pool create, or varve pool rescan DIR");
+      }
     }
-    if (names.isEmpty() && !session.script()) {
-      lines.add("there are no pools: varve pool create, or varve pool rescan DIR");
-    }
-    List<String> limits = LayerLimitWarnings.due(session, names::contains);
-    session.answer(
-        Shapes.list("pools", reports.stream().map(Shapes::doctor).toList())
-            .with("warnings", limits),
-        lines);
-    LayerLimitWarnings.print(session, limits);
-    if (reports.stream().anyMatch(report -> report.forPeople() > 0)) {
+    session.answer(result, lines);
+    VmText.warnings(session, result.warnings());
+    if (result.pools().stream().anyMatch(pool -> pool.forPeople() > 0)) {
       session.exitWith(ExitCode.FOR_PEOPLE);
-    } else if (reports.stream().anyMatch(report -> report.mendable() > 0)) {
+    } else if (result.pools().stream().anyMatch(pool -> pool.mendable() > 0)) {
       session.exitWith(ExitCode.MENDABLE);
     }
   }
 
-  private static List<String> table(DoctorReport report) {
+  private static List<String> table(PoolFindings report) {
     return report.ailments().stream()
         .map(a ->
             Table.scriptLine(
                 report.pool(),
-                Shapes.word(a.kind()),
-                a.file() == null ? "-" : a.file().toString(),
+                Enums.word(a.kind()),
+                a.file() == null ? "-" : a.file(),
                 a.mended() ? "mended" : a.repair() != null ? "mendable" : "person",
                 a.problem(),
-                a.repair() != null ? a.repair() : a.cure()))
+                a.repair() != null ? a.repair() : Objects.toString(a.cure(), "")))
         .toList();
   }
 
-  private static List<String> text(DoctorReport report) {
+  private static List<String> text(PoolFindings report) {
     List<String> lines = new ArrayList<>();
     long left = report.mendable() + report.forPeople();
     long mended = report.ailments().size() - left;
@@ -108,7 +98,7 @@ final class DoctorAction extends Action {
                 Count.of(report.layers(), "layer"),
                 left == 0 ? "no problems found" : Count.of(left, "thing") + " wrong",
                 mended == 0 ? "" : ", " + mended + " repaired"));
-    for (Ailment each : report.ailments()) {
+    for (Finding each : report.ailments()) {
       lines.add(
           "  %s %s%s"
               .formatted(
@@ -120,12 +110,12 @@ final class DoctorAction extends Action {
     return lines;
   }
 
-  private static String advice(Ailment each) {
+  private static String advice(Finding each) {
     if (each.mended()) {
       return "repaired: " + each.repair();
     }
     return each.repair() != null
         ? "--fix would: " + each.repair()
-        : "cure: " + Problems.cure(each.cure());
+        : "cure: " + Problems.cure(Objects.toString(each.cure(), ""));
   }
 }

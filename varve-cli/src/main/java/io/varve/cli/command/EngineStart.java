@@ -9,6 +9,7 @@ import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
 import io.varve.engine.model.StoreReserve;
+import io.varve.ops.pool.Reserves;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +29,7 @@ final class EngineStart {
 
   private static StoreReserve reserve(String text) {
     try {
-      return text.isEmpty() ? StoreReserve.USUAL : ReserveText.parse(text);
+      return text.isEmpty() ? StoreReserve.USUAL : Reserves.parse(text);
     } catch (IllegalArgumentException _) {
       throw new UsageException(
           "VARVE_RESERVE: '" + text + "' is not a valid reserve", "use VARVE_RESERVE=10G or 5%");

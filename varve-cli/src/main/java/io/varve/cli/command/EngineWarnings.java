@@ -8,6 +8,7 @@ import io.varve.engine.ProgressListener;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /// Prints the engine's warnings on standard error, each once, and passes its progress on.
 final class EngineWarnings implements ProgressListener, Observer {
@@ -17,6 +18,7 @@ final class EngineWarnings implements ProgressListener, Observer {
   private final Terminal terminal;
   private final ProgressListener progress;
   private final Set<String> printed = new HashSet<>();
+  private volatile Consumer<Record> events = _ -> {};
 
   EngineWarnings(Terminal terminal, ProgressListener progress) {
     this.terminal = terminal;
@@ -36,6 +38,16 @@ final class EngineWarnings implements ProgressListener, Observer {
     if (printed.add(message)) {
       print(terminal, message);
     }
+  }
+
+  /// Sets the receiver of the events of later requests.
+  void onEvent(Consumer<Record> listener) {
+    events = listener;
+  }
+
+  @Override
+  public void event(Record event) {
+    events.accept(event);
   }
 
   /// Wraps the warning on a terminal; a log gets it as one line.

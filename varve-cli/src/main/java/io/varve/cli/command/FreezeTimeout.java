@@ -18,6 +18,11 @@ final class FreezeTimeout {
               + " timeout)")
   @Nullable Duration given;
 
+  /// The option as a request field.
+  @Nullable String text() {
+    return SpanConverter.text(given);
+  }
+
   /// The option's value, or null if it was not given.
   @Nullable Duration checked(boolean quiesce) {
     if (given != null && !quiesce) {

@@ -2,14 +2,15 @@
 package io.varve.cli.command;
 
 import io.varve.api.job.Job;
-import io.varve.cli.UsageException;
-import io.varve.engine.model.CompactionPlan;
-import io.varve.engine.model.CompactionPlan.DeepDisk;
-import io.varve.engine.model.CompactionPlan.Step;
+import io.varve.api.pool.CompactPool;
+import io.varve.api.pool.Compaction;
+import io.varve.api.pool.CompactionStep;
+import io.varve.api.pool.DeepDisk;
+import io.varve.api.pool.PoolOperations;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
-import io.varve.ops.job.JobResults;
+import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -20,49 +21,8 @@ import picocli.CommandLine.Parameters;
 /// `varve pool compact`, and what `varve pool set` says of it: layers that need not be there, and
 /// data that nothing reads.
 final class PoolCompaction {
-  private static final String OFF = "off";
 
   private PoolCompaction() {}
-
-  /// The policy with what two options of `varve pool set` say.
-  static CompactionPolicy with(
-      CompactionPolicy old, @Nullable String depth, @Nullable String dead) {
-    return new CompactionPolicy(
-        depth == null ? old.softDepth() : number("--compact-depth", depth, 2, 1 << 14),
-        dead == null ? old.deadPercent() : number("--compact-dead", percent(dead), 1, 100));
-  }
-
-  private static String percent(String text) {
-    return text.endsWith("%") ? text.substring(0, text.length() - 1) : text;
-  }
-
-  private static int number(String option, String text, int least, int most) {
-    try {
-      int number = text.equals(OFF) ? 0 : Integer.parseInt(text);
-      if (text.equals(OFF) || (number >= least && number <= most)) {
-        return number;
-      }
-    } catch (NumberFormatException _) {
-      // Told below.
-    }
-    throw new UsageException(
-        "%s is '%s'".formatted(option, text),
-        "give a number from %d to %d, or off".formatted(least, most));
-  }
-
-  static String words(CompactionPolicy policy) {
-    if (policy.isOff()) {
-      return "compacted on request";
-    }
-    List<String> words = new ArrayList<>();
-    if (policy.softDepth() > 0) {
-      words.add("disks of more than %d layers".formatted(policy.softDepth()));
-    }
-    if (policy.deadPercent() > 0) {
-      words.add("at %d%% unreferenced data or more".formatted(policy.deadPercent()));
-    }
-    return "compacts " + String.join(", and ", words);
-  }
 
   /// Compacts a pool.
   @Command(
@@ -95,18 +55,12 @@ final class PoolCompaction {
 
     @Override
     void run(Session session) {
-      CompactionPlan plan = session.varve().pools().compact(pool, dryRun);
-      List<Job> jobs = new ArrayList<>();
-      for (Step step : plan.steps()) {
-        if (step.job() != null && !background) {
-          jobs.add(
-              JobResults.of(session.varve(), session.varve().jobs().run(step.job().toString())));
-        }
-      }
-      session.answer(shape(plan), lines(session, plan, jobs));
+      Compaction plan =
+          session.call(PoolOperations.COMPACT, new CompactPool(pool, dryRun, background));
+      session.answer(plan, lines(session, plan, plan.jobsRun()));
     }
 
-    private List<String> lines(Session session, CompactionPlan plan, List<Job> jobs) {
+    private List<String> lines(Session session, Compaction plan, List<Job> jobs) {
       List<String> lines = new ArrayList<>();
       lines.add(
           plan.steps().isEmpty()
@@ -118,17 +72,17 @@ final class PoolCompaction {
                       session.size(plan.movedBytes()),
                       SpaceText.freed(session, plan.freedBytes())));
       if (jobs.isEmpty()) {
-        for (Step step : plan.steps()) {
+        for (CompactionStep step : plan.steps()) {
           lines.add(
               "  %s of %s: %s moved, %s"
                   .formatted(
-                      step.kind(),
+                      Enums.word(step.kind()),
                       step.subject(),
                       session.size(step.movedBytes()),
                       SpaceText.freed(session, step.freedBytes())));
         }
       }
-      lines.addAll(LeftJobs.lines(session, jobs));
+      lines.addAll(JobText.queued(session, jobs));
       for (DeepDisk disk : plan.deep()) {
         lines.add(
             "  %s stays at %s: %s, %s shared"
@@ -139,34 +93,6 @@ final class PoolCompaction {
                     Count.of(disk.shared(), "layer")));
       }
       return lines;
-    }
-
-    private static Shapes.Shape shape(CompactionPlan plan) {
-      return Shapes.shape()
-          .with("pool", plan.pool())
-          .with("movedBytes", plan.movedBytes())
-          .with("freedBytes", plan.freedBytes())
-          .with(
-              "steps",
-              plan.steps().stream()
-                  .map(step ->
-                      Shapes.shape()
-                          .with("kind", step.kind())
-                          .with("subject", step.subject())
-                          .with("movedBytes", step.movedBytes())
-                          .with("freedBytes", step.freedBytes())
-                          .with("job", step.job() == null ? null : step.job().toString()))
-                  .toList())
-          .with(
-              "deep",
-              plan.deep().stream()
-                  .map(disk ->
-                      Shapes.shape()
-                          .with("disk", disk.disk())
-                          .with("depth", disk.depth())
-                          .with("snapshots", disk.snapshots())
-                          .with("shared", disk.shared()))
-                  .toList());
     }
   }
 
@@ -186,11 +112,5 @@ final class PoolCompaction {
     if (warning != null) {
       session.terminal().err().println("note: %s has %s".formatted(disk.address(), warning));
     }
-  }
-
-  static Shapes.Shape shape(CompactionPolicy policy) {
-    return Shapes.shape()
-        .with("softDepth", policy.softDepth() == 0 ? null : policy.softDepth())
-        .with("deadPercent", policy.deadPercent() == 0 ? null : policy.deadPercent());
   }
 }

@@ -1,22 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.pool.CollectPool;
+import io.varve.api.pool.Collected;
+import io.varve.api.pool.CreatePool;
+import io.varve.api.pool.CreatedPool;
+import io.varve.api.pool.ForgetPool;
+import io.varve.api.pool.ListPools;
+import io.varve.api.pool.Pool;
+import io.varve.api.pool.PoolDetails;
+import io.varve.api.pool.PoolKind;
+import io.varve.api.pool.PoolList;
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.pool.PoolRequest;
+import io.varve.api.pool.QuorumProfile;
+import io.varve.api.pool.Rescan;
+import io.varve.api.pool.RescanFinding;
+import io.varve.api.pool.RescanFolder;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.CollectOutcome;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.PoolSpace;
-import io.varve.engine.model.PoolSpec;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.QuorumProfile;
-import io.varve.engine.model.RescanReport;
-import io.varve.engine.model.StoreReserve;
+import io.varve.ops.Enums;
 import io.varve.ops.dispatch.Problems;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +44,7 @@ import picocli.CommandLine.Parameters;
       PoolGroup.Create.class,
       PoolGroup.ListAll.class,
       PoolGroup.Show.class,
-      PoolGroup.Rescan.class,
+      PoolGroup.RescanPool.class,
       PoolGroup.Collect.class,
       PoolCompaction.Compact.class,
       PoolGroup.Forget.class,
@@ -46,7 +52,7 @@ import picocli.CommandLine.Parameters;
       PoolMembers.RemoveHost.class,
       PoolMembers.AddWitness.class,
       PoolMembers.RemoveWitness.class,
-      PoolMembers.SetProfile.class,
+      PoolMembers.ChangeProfile.class,
       PoolSettings.class,
     },
     footerHeading = "%nExamples:%n",
@@ -101,35 +107,28 @@ final class PoolGroup {
 
     @Override
     void run(Session session) {
-      Path path = folder.toAbsolutePath().normalize();
-      PoolSpec spec = new PoolSpec(name, path, kind, profile, !plain);
-      PoolView pool = session.varve().pools().create(spec);
+      CreatedPool created =
+          session.call(
+              PoolOperations.CREATE,
+              new CreatePool(name, HostPaths.of(session, folder), kind, profile, plain));
+      Pool pool = created.pool();
       List<String> lines = new ArrayList<>();
-      lines.add("pool %s: %s storage in %s".formatted(name, Shapes.word(pool.kind()), pool.path()));
-      lines.add("  next: " + next(pool.path()));
-      if (kind == PoolKind.VIRTUAL && hasImages(pool.path())) {
+      lines.add("pool %s: %s storage in %s".formatted(name, Enums.word(pool.kind()), pool.path()));
+      lines.add("  next: " + next(created));
+      if (created.existingImages()) {
         lines.add(
-            ("  existing images are not modified; to use one as a disk: varve disk adopt"
-                    + " %s/NAME FILE")
+            "  existing images are not modified; to use one as a disk: varve disk adopt %s/NAME FILE"
                 .formatted(name));
       }
-      session.answer(Shapes.pool(pool), lines);
+      session.answer(created, lines);
     }
 
-    private static boolean hasImages(Path folder) {
-      try (DirectoryStream<Path> images = Files.newDirectoryStream(folder, "*.{qcow2,img}")) {
-        return images.iterator().hasNext();
-      } catch (IOException | DirectoryIteratorException _) {
-        return false;
-      }
-    }
-
-    private String next(Path place) {
-      return Files.isDirectory(place)
+    private String next(CreatedPool created) {
+      return !created.blockDevice()
           ? "varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE".formatted(name, name)
           : ("varve disk create %s/NAME 10G --format-device; or, if the device contains a"
                   + " qcow2 image: varve disk register %s/NAME %s")
-              .formatted(name, name, place);
+              .formatted(name, name, created.pool().path());
     }
   }
 
@@ -149,9 +148,7 @@ final class PoolGroup {
 
     @Override
     void run(Session session) {
-      Filter filter = new Filter(pool);
-      List<PoolView> pools =
-          session.varve().pools().list().stream().filter(p -> filter.matches(p.name())).toList();
+      PoolList list = session.call(PoolOperations.LIST, new ListPools(pool));
       Table table =
           new Table(
                   Column.left("NAME"),
@@ -163,10 +160,10 @@ final class PoolGroup {
                   Column.left("PATH"),
                   Column.left(""))
               .spare("LAYERS", "SNAPSHOTS");
-      for (PoolView view : pools) {
+      for (Pool view : list.pools()) {
         table.row(
             view.name(),
-            Shapes.word(view.kind()),
+            Enums.word(view.kind()),
             view.disks(),
             view.snapshots(),
             view.layers(),
@@ -175,10 +172,12 @@ final class PoolGroup {
             view.problem() == null ? "" : "! " + view.problem());
       }
       session.answer(
-          Shapes.list("pools", pools.stream().map(Shapes::pool).toList()),
+          list,
           table,
-          filter.nothing("no pools yet: varve pool create main DIR"));
-      StoreWarning.beside(session, pools.stream().map(PoolView::path));
+          pool == null
+              ? "no pools yet: varve pool create main DIR"
+              : "nothing matches '" + pool + "'");
+      list.lowSpace().forEach(low -> session.note(PoolText.lowSpace(session, low)));
     }
   }
 
@@ -198,19 +197,11 @@ final class PoolGroup {
 
     @Override
     void run(Session session) {
-      PoolView pool = session.varve().pools().show(name);
-      PoolSpace space = session.varve().space().disks(name);
-      long states = session.varve().space().ofVmStates(name);
-      StoreReserve reserve =
-          pool.problem() == null ? session.varve().pools().reserve(name) : StoreReserve.USUAL;
-      List<String> lines = new ArrayList<>(PoolText.lines(session, pool, reserve));
-      lines.addAll(PoolText.space(session, space, states));
-      long store = pool.store() == null ? 0 : pool.store().totalBytes();
-      session.answer(
-          Shapes.pool(pool)
-              .with("reserveBytes", reserve.of(store))
-              .with("account", Accounts.shape(space, states)),
-          lines);
+      PoolDetails details = session.call(PoolOperations.SHOW, new PoolRequest(name));
+      List<String> lines =
+          new ArrayList<>(PoolText.lines(session, details.pool(), details.reserve()));
+      lines.addAll(PoolText.space(session, name, details.account()));
+      session.answer(details, lines);
     }
   }
 
@@ -228,31 +219,39 @@ final class PoolGroup {
         "  varve pool rescan /mnt/moved/varve",
         "  varve pool rescan main",
       })
-  static final class Rescan extends Action {
+  static final class RescanPool extends Action {
     @Parameters(paramLabel = "POOL|DIR")
     String what = "";
 
     @Override
     void run(Session session) throws Exception {
       boolean folder = what.contains("/") || what.startsWith(".");
-      if (!folder) {
-        PoolView known = session.varve().pools().show(what);
-        String question =
-            "Replaces the metadata of pool %s (%s) with what its files record."
-                .formatted(what, Count.of(known.disks(), "disk"));
-        if (known.disks() > 0 && !session.confirmed(question)) {
-          return;
-        }
+      if (!folder && session.asks() && !confirmed(session)) {
+        return;
       }
       session.looking("reading the files of " + what);
-      RescanReport report =
+      Rescan report =
           folder
-              ? session.varve().pools().rescan(Path.of(what).toAbsolutePath().normalize())
-              : session.varve().pools().rescan(what);
-      session.answer(Shapes.rescan(report), lines(report));
+              ? session.call(
+                  PoolOperations.RESCAN_FOLDER,
+                  new RescanFolder(HostPaths.of(session, Path.of(what))))
+              : session.call(PoolOperations.RESCAN, new PoolRequest(what));
+      session.answer(report, lines(report));
     }
 
-    private static List<String> lines(RescanReport report) {
+    private boolean confirmed(Session session) throws IOException {
+      int disks =
+          session.call(PoolOperations.LIST, new ListPools(null)).pools().stream()
+              .filter(pool -> pool.name().equals(what))
+              .mapToInt(Pool::disks)
+              .sum();
+      return disks == 0
+          || session.confirmed(
+              "Replaces the metadata of pool %s (%s) with what its files record."
+                  .formatted(what, Count.of(disks, "disk")));
+    }
+
+    private static List<String> lines(Rescan report) {
       List<String> lines = new ArrayList<>();
       lines.add(
           "pool %s: %s, %s, %s"
@@ -261,7 +260,7 @@ final class PoolGroup {
                   Count.of(report.disks(), "disk"),
                   Count.of(report.snapshots(), "snapshot"),
                   Count.of(report.layers(), "layer")));
-      for (RescanReport.Finding finding : report.findings()) {
+      for (RescanFinding finding : report.findings()) {
         lines.add("  " + finding.file() + ": " + finding.problem());
         if (!finding.cure().isEmpty()) {
           lines.add("    " + Problems.cure(finding.cure()));
@@ -294,7 +293,7 @@ final class PoolGroup {
 
     @Override
     void run(Session session) {
-      CollectOutcome done = session.varve().pools().collect(name, now);
+      Collected done = session.call(PoolOperations.COLLECT, new CollectPool(name, now));
       List<String> lines = new ArrayList<>();
       lines.add(
           "pool %s: %s removed, %s, %s moved; %d kept"
@@ -305,16 +304,7 @@ final class PoolGroup {
                   session.size(done.movedBytes()),
                   done.kept()));
       done.notes().forEach(note -> lines.add("  " + note));
-      session.answer(
-          Shapes.shape()
-              .with("pool", name)
-              .with("removed", done.removed())
-              .with("freedBytes", done.freedBytes())
-              .with("movedBytes", done.movedBytes())
-              .with("kept", done.kept())
-              .with("notes", done.notes())
-              .with("jobs", Shapes.ids(LeftJobs.of(session, name))),
-          lines);
+      session.answer(done, lines);
     }
   }
 
@@ -338,8 +328,9 @@ final class PoolGroup {
     void run(Session session) throws Exception {
       if (session.confirmed(
           "Removes pool %s from the catalog. Its files are kept.".formatted(name))) {
-        session.varve().pools().forget(name, withDisks);
-        session.answer(Shapes.shape().with("forgotten", name), "pool " + name + ": forgotten");
+        session.answer(
+            session.call(PoolOperations.FORGET, new ForgetPool(name, withDisks)),
+            "pool " + name + ": forgotten");
       }
     }
   }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.Pools;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.QuorumProfile;
+import io.varve.api.pool.HostRequest;
+import io.varve.api.pool.Pool;
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.pool.QuorumProfile;
+import io.varve.api.pool.SetProfile;
+import io.varve.api.pool.WitnessRequest;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -19,11 +22,11 @@ final class PoolMembers {
     @Parameters(index = "0", paramLabel = "POOL")
     String pool = "";
 
-    abstract PoolView apply(Pools pools);
+    abstract Pool apply(Session session);
 
     @Override
     void run(Session session) {
-      PoolView after = apply(session.varve().pools());
+      Pool after = apply(session);
       List<String> lines = new ArrayList<>();
       lines.add("pool %s: %s".formatted(pool, PoolText.members(after)));
       if (after.hosts().size() == 1) {
@@ -31,7 +34,7 @@ final class PoolMembers {
             "  one host is recorded; if the pool is shared, record every host, including this one");
       }
       lines.addAll(PoolText.verbs(session, after));
-      session.answer(Shapes.pool(after), lines);
+      session.answer(after, lines);
     }
   }
 
@@ -50,8 +53,8 @@ final class PoolMembers {
     String host = "";
 
     @Override
-    PoolView apply(Pools pools) {
-      return pools.addHost(pool, host);
+    Pool apply(Session session) {
+      return session.call(PoolOperations.ADD_HOST, new HostRequest(pool, host));
     }
   }
 
@@ -66,8 +69,8 @@ final class PoolMembers {
     String host = "";
 
     @Override
-    PoolView apply(Pools pools) {
-      return pools.removeHost(pool, host);
+    Pool apply(Session session) {
+      return session.call(PoolOperations.REMOVE_HOST, new HostRequest(pool, host));
     }
   }
 
@@ -86,8 +89,8 @@ final class PoolMembers {
     String witness = "";
 
     @Override
-    PoolView apply(Pools pools) {
-      return pools.addWitness(pool, witness);
+    Pool apply(Session session) {
+      return session.call(PoolOperations.ADD_WITNESS, new WitnessRequest(pool, witness));
     }
   }
 
@@ -102,8 +105,8 @@ final class PoolMembers {
     String witness = "";
 
     @Override
-    PoolView apply(Pools pools) {
-      return pools.removeWitness(pool, witness);
+    Pool apply(Session session) {
+      return session.call(PoolOperations.REMOVE_WITNESS, new WitnessRequest(pool, witness));
     }
   }
 
@@ -115,13 +118,13 @@ final class PoolMembers {
               + " (hosts).",
       footerHeading = "%nExample:%n",
       footer = "  varve pool set-profile main strict")
-  static final class SetProfile extends Change {
+  static final class ChangeProfile extends Change {
     @Parameters(index = "1", paramLabel = "PROFILE", description = "quorum or strict")
     QuorumProfile profile = QuorumProfile.QUORUM;
 
     @Override
-    PoolView apply(Pools pools) {
-      return pools.setProfile(pool, profile);
+    Pool apply(Session session) {
+      return session.call(PoolOperations.SET_PROFILE, new SetProfile(pool, profile));
     }
   }
 }

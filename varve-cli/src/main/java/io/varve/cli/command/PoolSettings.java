@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.Pools;
-import io.varve.engine.model.CompactionPolicy;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.StoreReserve;
-import io.varve.engine.model.TimeSpan;
+import io.varve.api.pool.ConfiguredPool;
+import io.varve.api.pool.Pool;
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.pool.SetPool;
+import io.varve.api.pool.Switch;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -81,53 +79,20 @@ final class PoolSettings extends Action {
               + " the default")
   @Nullable String reserve;
 
-  /// How a setting is turned.
-  enum Switch {
-    ON,
-    OFF
-  }
-
   @Override
   void run(Session session) {
-    if (undeleteFor == null
-        && depth == null
-        && dead == null
-        && extendedL2 == null
-        && reserve == null) {
-      throw new UsageException("nothing to set", "give a setting, for example --undelete-for 24h");
-    }
-    Pools pools = session.varve().pools();
-    if (extendedL2 != null) {
-      pools.setExtendedL2(pool, extendedL2 == Switch.ON);
-    }
-    if (reserve != null) {
-      pools.setReserve(pool, reserveOf(reserve));
-    }
-    CompactionPolicy policy = PoolCompaction.with(pools.compaction(pool), depth, dead);
-    PoolView after = pools.setCompaction(pool, policy);
-    if (undeleteFor != null) {
-      after = pools.setUndelete(pool, undeleteFor);
-    }
-    String text = "pool %s: %s; %s".formatted(pool, undelete(after), PoolCompaction.words(policy));
-    if (after.kind() == PoolKind.VIRTUAL) {
+    ConfiguredPool result =
+        session.call(
+            PoolOperations.SET,
+            new SetPool(pool, SpanConverter.text(undeleteFor), depth, dead, extendedL2, reserve));
+    Pool after = result.pool();
+    String text =
+        "pool %s: %s; %s"
+            .formatted(pool, PoolText.undelete(after), PoolText.compaction(after.compaction()));
+    if (result.reserve() != null) {
       text += "; new layers have " + (after.extendedL2() ? "subclusters" : "no subclusters");
-      text += "; reserve: " + ReserveText.of(pools.reserve(pool), session);
+      text += "; reserve: " + PoolText.reserve(session, result.reserve());
     }
-    session.answer(Shapes.pool(after), text);
-  }
-
-  private static StoreReserve reserveOf(String text) {
-    try {
-      return ReserveText.parse(text);
-    } catch (IllegalArgumentException _) {
-      throw new UsageException(
-          "--reserve: '" + text + "' is not a valid reserve", "use 20G, usual, or 3%");
-    }
-  }
-
-  static String undelete(PoolView pool) {
-    return pool.undeleteFor().isZero()
-        ? "deletes free their space at once"
-        : "deleted snapshots and disks are recoverable for " + TimeSpan.text(pool.undeleteFor());
+    session.answer(result, text);
   }
 }

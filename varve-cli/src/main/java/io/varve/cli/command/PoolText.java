@@ -1,31 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.pool.Capability;
+import io.varve.api.pool.CompactionSettings;
+import io.varve.api.pool.LowSpace;
+import io.varve.api.pool.Pool;
+import io.varve.api.pool.PoolAccount;
+import io.varve.api.pool.PoolKind;
+import io.varve.api.pool.Reserve;
+import io.varve.api.pool.Storage;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.PoolSpace;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.StoreReserve;
-import io.varve.engine.model.StoreView;
-import io.varve.engine.policy.Verb;
-import io.varve.engine.policy.Verdict;
+import io.varve.engine.model.TimeSpan;
+import io.varve.ops.Enums;
 import io.varve.ops.dispatch.Problems;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/// A pool in words.
+/// Pools as text.
 final class PoolText {
   private PoolText() {}
 
-  static List<String> lines(Session session, PoolView pool, StoreReserve reserve) {
+  static List<String> lines(Session session, Pool pool, Reserve reserve) {
     Table facts = new Table(Column.left(""), Column.left(""));
-    facts.row("kind", Shapes.word(pool.kind()) + " storage");
+    facts.row("kind", Enums.word(pool.kind()) + " storage");
     facts.row("path", pool.path());
     facts.row("members", members(pool));
     if (pool.kind() == PoolKind.VIRTUAL) {
-      facts.row("compaction", PoolCompaction.words(pool.compaction()));
+      facts.row("compaction", compaction(pool.compaction()));
     }
     facts.row(
         "holds",
@@ -35,10 +39,10 @@ final class PoolText {
                 Count.of(pool.snapshots(), "snapshot"),
                 Count.of(pool.layers(), "layer"),
                 session.size(pool.allocatedBytes())));
-    if (!pool.undeleteFor().isZero()) {
-      facts.row("undelete", PoolSettings.undelete(pool));
+    if (pool.undeleteSeconds() > 0) {
+      facts.row("undelete", undelete(pool));
     }
-    StoreView store = pool.store();
+    Storage store = pool.store();
     if (store != null) {
       facts.row(
           "storage",
@@ -51,8 +55,7 @@ final class PoolText {
                       session.size(store.totalBytes())));
       facts.row("features", abilities(store));
     }
-    facts.row(
-        "reserve", ReserveText.of(reserve, session) + ": imports and merges leave it untouched");
+    facts.row("reserve", reserve(session, reserve) + ": imports and merges leave it untouched");
     if (pool.problem() != null) {
       facts.row("problem", pool.problem());
     }
@@ -63,10 +66,8 @@ final class PoolText {
     return lines;
   }
 
-  /// What lies in the pool, by those that need it.
-  ///
-  /// @param states bytes of the states of VMs
-  static List<String> space(Session session, PoolSpace space, long states) {
+  static List<String> space(Session session, String pool, PoolAccount space) {
+    long states = space.vmStateBytes();
     Table facts = new Table(Column.left(""), Column.left(""));
     facts.row("virtual size", session.size(space.virtualBytes()) + " in all disks");
     facts.row(
@@ -80,19 +81,19 @@ final class PoolText {
       facts.row(
           "waiting",
           "%s of recoverable snapshots and disks; to free it now: varve pool collect %s --now"
-              .formatted(session.size(space.waitingBytes()), space.pool()));
+              .formatted(session.size(space.waitingBytes()), pool));
     }
     facts.row("index", session.size(space.indexBytes()));
     if (states > 0) {
       facts.row("VM states", session.size(states) + " of memory, firmware variables and metadata");
     }
-    if (space.unread() > 0) {
-      facts.row("not counted", Count.of(space.unread(), "layer") + " that cannot be read");
+    if (space.unreadLayers() > 0) {
+      facts.row("not counted", Count.of(space.unreadLayers(), "layer") + " that cannot be read");
     }
     return session.table(facts, "  ");
   }
 
-  private static String abilities(StoreView store) {
+  private static String abilities(Storage store) {
     return String.join(
         ", ",
         able("punch holes", store.punch()),
@@ -107,30 +108,64 @@ final class PoolText {
   }
 
   /// The hosts that share the pool, and those that count.
-  static String members(PoolView pool) {
+  static String members(Pool pool) {
     String hosts = pool.hosts().isEmpty() ? "this host only" : "hosts " + names(pool.hosts());
     String witnesses =
         pool.witnesses().isEmpty() ? "no witness" : "witness " + names(pool.witnesses());
-    return "%s; %s; profile %s".formatted(hosts, witnesses, Shapes.word(pool.profile()));
+    return "%s; %s; profile %s".formatted(hosts, witnesses, Enums.word(pool.profile()));
   }
 
   private static String names(List<String> names) {
     return String.join(", ", names);
   }
 
-  /// What the rule says of each verb; refused ones with reason and cure.
-  static List<String> verbs(Session session, PoolView pool) {
+  /// Whether the pool supports each operation, and the fix for those that it does not.
+  static List<String> verbs(Session session, Pool pool) {
     Table verbs = new Table(Column.left(""), Column.left(""));
-    for (Verb verb : Verb.values()) {
-      Verdict verdict = pool.verbs().get(verb);
-      if (verdict == null) {
-        continue;
-      }
-      verbs.row(verb.words(), (verdict.allowed() ? "yes: " : "no: ") + verdict.reason());
-      if (!verdict.allowed() && !verdict.cure().isEmpty()) {
-        verbs.row("", "cure: " + Problems.cure(verdict.cure()));
-      }
-    }
+    row(verbs, "storage snapshot", pool.verbs().storageSnapshot());
+    row(verbs, "compute snapshot", pool.verbs().computeSnapshot());
+    row(verbs, "fast clone", pool.verbs().fastClone());
+    row(verbs, "full clone", pool.verbs().fullClone());
     return session.table(verbs, "  ");
+  }
+
+  private static void row(Table table, String operation, Capability capability) {
+    table.row(operation, (capability.allowed() ? "yes: " : "no: ") + capability.reason());
+    if (!capability.allowed() && capability.cure() != null) {
+      table.row("", "cure: " + Problems.cure(capability.cure()));
+    }
+  }
+
+  static String compaction(CompactionSettings settings) {
+    List<String> limits = new ArrayList<>();
+    if (settings.softDepth() != null) {
+      limits.add("disks of more than %d layers".formatted(settings.softDepth()));
+    }
+    if (settings.deadPercent() != null) {
+      limits.add("at %d%% unreferenced data or more".formatted(settings.deadPercent()));
+    }
+    return limits.isEmpty() ? "compacted on request" : "compacts " + String.join(", and ", limits);
+  }
+
+  static String undelete(Pool pool) {
+    return pool.undeleteSeconds() == 0
+        ? "deletes free their space at once"
+        : "deleted snapshots and disks are recoverable for "
+            + TimeSpan.text(Duration.ofSeconds(pool.undeleteSeconds()));
+  }
+
+  static String reserve(Session session, Reserve reserve) {
+    Long max = reserve.maxBytes();
+    if (max == null) {
+      return reserve.percent() + "% of the file system";
+    }
+    return reserve.percent() == null
+        ? session.size(max)
+        : "%d%% of the file system, at most %s".formatted(reserve.percent(), session.size(max));
+  }
+
+  static String lowSpace(Session session, LowSpace low) {
+    return "! %s is nearly full: %s free of %s"
+        .formatted(low.path(), session.size(low.freeBytes()), session.size(low.totalBytes()));
   }
 }

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
+import io.varve.api.schedule.ListSchedules;
+import io.varve.api.schedule.RemoveSchedule;
+import io.varve.api.schedule.RemovedSchedule;
+import io.varve.api.schedule.SavedSchedule;
+import io.varve.api.schedule.Schedule;
+import io.varve.api.schedule.ScheduleList;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.ScheduleScope;
+import io.varve.api.schedule.ScheduleStatus;
+import io.varve.api.schedule.SetSchedule;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
-import io.varve.engine.model.Schedule;
-import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
-import java.time.Duration;
+import io.varve.ops.Enums;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -92,63 +97,29 @@ final class ScheduleGroup {
 
     @Override
     void run(Session session) {
-      Schedules schedules = session.varve().schedules();
-      ScheduleSubject subject = schedules.subject(what);
-      Schedule before =
-          schedules.list().stream()
-              .map(ScheduleView::schedule)
-              .filter(each -> each.subject().equals(subject))
-              .findFirst()
-              .orElse(null);
-      if (before == null && keep == null) {
-        throw new UsageException(
-            "%s has no schedule yet, and --keep is missing".formatted(subject),
-            "run: varve schedule set %s --keep 24h,7d,4w".formatted(what));
-      }
-      Schedule now = schedules.set(merged(subject, before));
+      SavedSchedule saved =
+          session.call(
+              ScheduleOperations.SET,
+              new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce));
+      Schedule schedule = saved.schedule();
+      String subject = subject(schedule.kind(), schedule.name());
+      Keep retention = Keep.parse(schedule.keep());
       List<String> lines = new ArrayList<>();
       lines.add(
-          now.keep().isNone()
+          retention.isNone()
               ? "%s: no scheduled snapshots".formatted(subject)
               : "%s: a snapshot every %s; keeps %s; pauses when %d%% full"
-                  .formatted(subject, now.every().words(), now.keep().words(), now.stopAt()));
-      if (before == null && !now.keep().isNone()) {
+                  .formatted(
+                      subject,
+                      Cadence.parse(schedule.every()).words(),
+                      retention.words(),
+                      schedule.stopAtPercent()));
+      if (saved.created() && !retention.isNone()) {
         lines.add(
             "  next: systemctl enable --now varve-upkeep.timer, or let cron call varve upkeep");
       }
-      List<String> limits = now.keep().isNone() ? List.of() : ScheduleWarnings.of(session, subject);
-      session.answer(shape(now).with("warnings", limits), lines);
-      LayerLimitWarnings.print(session, limits);
-    }
-
-    private Schedule merged(ScheduleSubject subject, @Nullable Schedule before) {
-      try {
-        Keep kept = keep == null && before != null ? before.keep() : Keep.parse("" + keep);
-        Cadence often =
-            every != null
-                ? Cadence.parse(every)
-                : before != null && keep == null ? before.every() : Cadence.of(kept);
-        int stop =
-            stopAt != null
-                ? percent(stopAt)
-                : before != null ? before.stopAt() : Schedule.USUAL_STOP;
-        boolean frozen = quiesce != null ? quiesce : before != null && before.quiesce();
-        Duration timeout = freezeTimeout.checked(frozen);
-        if (timeout == null && frozen && before != null) {
-          timeout = before.freezeTimeout();
-        }
-        return new Schedule(subject, kept, often, stop, frozen, timeout);
-      } catch (IllegalArgumentException e) {
-        throw new UsageException(String.valueOf(e.getMessage()), "see: varve schedule set --help");
-      }
-    }
-
-    private static int percent(String text) {
-      try {
-        return Integer.parseInt(text.strip().replaceFirst("\\s*%$", ""));
-      } catch (NumberFormatException _) {
-        throw new IllegalArgumentException("'" + text + "' is not a percentage, such as 90%");
-      }
+      session.answer(saved, lines);
+      VmText.warnings(session, saved.warnings());
     }
   }
 
@@ -164,7 +135,8 @@ final class ScheduleGroup {
   static final class ListAll extends Action {
     @Override
     void run(Session session) {
-      List<ScheduleView> views = session.varve().schedules().list();
+      ScheduleList list =
+          session.call(ScheduleOperations.LIST, new ListSchedules(null, null, null));
       Table table =
           new Table(
               Column.left("SCHEDULE"),
@@ -174,13 +146,13 @@ final class ScheduleGroup {
               Column.right("SNAPSHOTS"),
               Column.left("LAST"),
               Column.left("NEXT"));
-      List<String> unreadable = session.varve().schedules().unreadable();
       List<String> problems =
-          new ArrayList<>(unreadable.stream().map(each -> "! " + each).toList());
-      for (ScheduleView view : views) {
+          new ArrayList<>(list.unreadable().stream().map(each -> "! " + each).toList());
+      for (ScheduleStatus view : list.schedules()) {
         Schedule schedule = view.schedule();
+        String subject = subject(schedule.kind(), schedule.name());
         table.row(
-            schedule.subject(),
+            subject,
             schedule.keep(),
             schedule.every(),
             view.disks(),
@@ -188,14 +160,10 @@ final class ScheduleGroup {
             time(session, view.last()),
             time(session, view.next()));
         if (view.problem() != null) {
-          problems.add("! %s: %s".formatted(schedule.subject(), view.problem()));
+          problems.add("! %s: %s".formatted(subject, view.problem()));
         }
       }
-      session.answer(
-          Shapes.list("schedules", views.stream().map(ScheduleGroup::shape).toList())
-              .with("unreadable", unreadable),
-          table,
-          "no schedules yet: varve schedule set POOL --keep 24h,7d,4w");
+      session.answer(list, table, "no schedules yet: varve schedule set POOL --keep 24h,7d,4w");
       if (!session.script()) {
         session.also(problems);
       }
@@ -221,34 +189,14 @@ final class ScheduleGroup {
 
     @Override
     void run(Session session) {
-      ScheduleSubject subject = session.varve().schedules().subject(what);
-      session.varve().schedules().remove(subject);
+      RemovedSchedule removed = session.call(ScheduleOperations.REMOVE, new RemoveSchedule(what));
       session.answer(
-          Shapes.shape().with("removed", what),
-          "%s: schedule removed; its snapshots stay".formatted(subject));
+          removed,
+          subject(removed.kind(), removed.name()) + ": schedule removed; its snapshots stay");
     }
   }
 
-  private static Shapes.Shape shape(Schedule schedule) {
-    return Shapes.shape()
-        .with("kind", Shapes.word(schedule.subject().kind()))
-        .with("name", schedule.subject().name())
-        .with("keep", schedule.keep().toString())
-        .with("every", schedule.every().toString())
-        .with("stopAtPercent", schedule.stopAt())
-        .with("quiesce", schedule.quiesce())
-        .with(
-            "freezeTimeoutSeconds",
-            schedule.freezeTimeout() == null ? null : schedule.freezeTimeout().toSeconds());
-  }
-
-  private static Shapes.Shape shape(ScheduleView view) {
-    return shape(view.schedule())
-        .with("disks", view.disks())
-        .with("snapshots", view.snapshots())
-        .with("last", view.last() == null ? null : view.last().toString())
-        .with("next", view.next() == null ? null : view.next().toString())
-        .with("usedPercent", view.used() < 0 ? null : view.used())
-        .with("problem", view.problem());
+  private static String subject(ScheduleScope kind, String name) {
+    return (kind == ScheduleScope.VM ? "VM" : Enums.word(kind)) + " " + name;
   }
 }

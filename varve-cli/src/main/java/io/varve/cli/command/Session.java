@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.api.Client;
-import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Response;
 import io.varve.cli.ExitCode;
@@ -23,6 +22,7 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -33,7 +33,7 @@ final class Session implements AutoCloseable {
 
   private final Root root;
   private final Terminal terminal;
-  private final Observer observer;
+  private final EngineWarnings observer;
   private final List<String> warnings = new ArrayList<>();
   private @Nullable Varve varve;
   private @Nullable Client client;
@@ -74,6 +74,11 @@ final class Session implements AutoCloseable {
     Response<R> response = client().call(operation, request, observer);
     warnings.addAll(response.warnings());
     return response.result();
+  }
+
+  /// Passes the events of later calls to a listener. A server sends none.
+  void onEvent(Consumer<Record> listener) {
+    observer.onEvent(listener);
   }
 
   private Client client() {

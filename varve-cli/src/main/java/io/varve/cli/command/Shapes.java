@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.AdoptReport;
 import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.IoProbeRow;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.SpaceView;
-import io.varve.engine.model.StoreView;
 import io.varve.engine.model.TreeNode;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -59,45 +54,6 @@ final class Shapes {
     return ids.stream().map(UUID::toString).toList();
   }
 
-  static Shape adopted(AdoptReport report) {
-    return shape()
-        .with("vms", report.vms())
-        .with("pool", report.pool())
-        .with("done", report.done())
-        .with(
-            "files",
-            report.files().stream()
-                .map(file ->
-                    shape()
-                        .with("from", file.from().toString())
-                        .with("to", report.done() ? file.to().toString() : null)
-                        .with("disk", file.disk())
-                        .with("snapshot", file.snapshot())
-                        .with("base", file.base() == null ? null : file.base().toString()))
-                .toList())
-        .with("notes", report.notes());
-  }
-
-  static Shape doctor(DoctorReport report) {
-    return shape()
-        .with("pool", report.pool())
-        .with("layers", report.layers())
-        .with("mendable", report.mendable())
-        .with("forPeople", report.forPeople())
-        .with(
-            "ailments",
-            report.ailments().stream()
-                .map(each ->
-                    shape()
-                        .with("kind", word(each.kind()))
-                        .with("file", each.file() == null ? null : each.file().toString())
-                        .with("problem", each.problem())
-                        .with("repair", each.repair())
-                        .with("cure", each.cure().isEmpty() ? null : each.cure())
-                        .with("mended", each.mended()))
-                .toList());
-  }
-
   static Shape applied(ApplyOutcome outcome) {
     return shape()
         .with("snapshot", outcome.snapshot())
@@ -107,49 +63,6 @@ final class Shapes {
         .with("records", outcome.totals().ranges())
         .with("dataBytes", outcome.totals().dataBytes())
         .with("zeroBytes", outcome.totals().zeroBytes());
-  }
-
-  static Shape pool(PoolView pool) {
-    Shape verbs = shape();
-    pool.verbs()
-        .forEach((verb, verdict) ->
-            verbs.with(
-                word(verb),
-                shape()
-                    .with("allowed", verdict.allowed())
-                    .with("reason", verdict.reason())
-                    .with("cure", verdict.cure().isEmpty() ? null : verdict.cure())));
-    return shape()
-        .with("id", pool.id().toString())
-        .with("name", pool.name())
-        .with("kind", word(pool.kind()))
-        .with("path", pool.path().toString())
-        .with("profile", word(pool.profile()))
-        .with("compaction", PoolCompaction.shape(pool.compaction()))
-        .with("hosts", pool.hosts())
-        .with("witnesses", pool.witnesses())
-        .with("disks", pool.disks())
-        .with("snapshots", pool.snapshots())
-        .with("layers", pool.layers())
-        .with("allocatedBytes", pool.allocatedBytes())
-        .with("extendedL2", pool.extendedL2())
-        .with("store", pool.store() == null ? null : store(pool.store()))
-        .with("verbs", verbs)
-        .with("problem", pool.problem())
-        .with("undeleteSeconds", pool.undeleteFor().toSeconds());
-  }
-
-  private static Shape store(StoreView store) {
-    return shape()
-        .with("fileSystem", store.fileSystem())
-        .with("punch", store.punch())
-        .with("reflink", store.reflink())
-        .with("directIo", store.directIo())
-        .with("sparse", store.sparse())
-        .with("locks", store.locks())
-        .with("blockBytes", store.blockSize())
-        .with("totalBytes", store.totalBytes())
-        .with("freeBytes", store.freeBytes());
   }
 
   static Shape disk(DiskView disk) {
@@ -320,23 +233,6 @@ final class Shapes {
         .with("copiedBytes", outcome.copiedBytes())
         .with("sharedBytes", outcome.sharedBytes())
         .with("skippedBytes", outcome.skippedBytes());
-  }
-
-  static Shape rescan(RescanReport report) {
-    return shape()
-        .with("pool", report.pool())
-        .with("disks", report.disks())
-        .with("snapshots", report.snapshots())
-        .with("layers", report.layers())
-        .with(
-            "findings",
-            report.findings().stream()
-                .map(finding ->
-                    shape()
-                        .with("file", finding.file().toString())
-                        .with("problem", finding.problem())
-                        .with("cure", finding.cure()))
-                .toList());
   }
 
   static Shape extent(WhereExtent extent) {

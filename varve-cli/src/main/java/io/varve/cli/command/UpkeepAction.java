@@ -3,26 +3,17 @@ package io.varve.cli.command;
 
 import io.varve.api.job.Job;
 import io.varve.api.job.JobState;
-import io.varve.cli.ExitCode;
-import io.varve.engine.CancelledException;
-import io.varve.engine.VarveException;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.UpkeepEvent;
+import io.varve.api.schedule.UpkeepEventKind;
+import io.varve.api.schedule.UpkeepReport;
+import io.varve.cli.text.ClosedOutputException;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.ops.ByteSize;
 import io.varve.ops.dispatch.Problems;
-import io.varve.ops.job.JobResults;
-import java.io.IOException;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -48,7 +39,6 @@ import picocli.CommandLine.Parameters;
       "  journalctl -u varve-upkeep",
     })
 final class UpkeepAction extends Action {
-  private static final int BETWEEN_SECONDS = 60;
 
   @Parameters(
       arity = "0..1",
@@ -61,102 +51,41 @@ final class UpkeepAction extends Action {
       description = "show what would be done, and change nothing")
   boolean dryRun;
 
-  private final List<UpkeepEvent> events = new ArrayList<>();
-  private final Map<Kind, Integer> counts = new EnumMap<>(Kind.class);
+  /// The number of events that were printed while the upkeep was running.
+  private int printed;
+
+  private boolean outputClosed;
 
   @Override
-  void run(Session session) throws Exception {
-    session.varve().schedules().run(pool, dryRun, event -> hear(session, event));
-    List<Job> jobs = dryRun ? List.of() : jobs(session);
-    List<Job> broken =
-        jobs.stream()
-            .filter(job -> job.state() == JobState.FAILED || job.state() == JobState.BLOCKED)
-            .toList();
-    broken.forEach(job -> line(session, "! " + JobText.line(session, job)));
-    int code =
-        counts.containsKey(Kind.FAILED) || !broken.isEmpty()
-            ? ExitCode.ERROR
-            : counts.containsKey(Kind.FULL) ? ExitCode.TOO_FULL : ExitCode.OK;
-    List<String> limits =
-        LayerLimitWarnings.due(session, each -> pool == null || pool.equals(each));
-    LayerLimitWarnings.print(session, limits);
-    // An HTTP client gets no exit code.
-    session.answer(
-        Shapes.list("events", events.stream().map(UpkeepAction::shape).toList())
-            .with("jobs", jobs)
-            .with("warnings", limits)
-            .with("ok", code == ExitCode.OK)
-            .with("exitCode", code),
-        summary(jobs, broken.size()));
-    session.exitWith(code);
+  void run(Session session) {
+    session.onEvent(event -> printEarly(session, event));
+    UpkeepReport report = session.call(ScheduleOperations.UPKEEP, new RunUpkeep(pool, dryRun));
+    report.events().stream().skip(printed).forEach(event -> print(session, event));
+    report.jobs().stream()
+        .filter(Job::needsAction)
+        .forEach(job -> line(session, "! " + JobText.line(session, job)));
+    VmText.warnings(session, report.warnings());
+    session.answer(report, summary(report));
+    session.exitWith(report.exitCode());
   }
 
-  /// Jobs may take hours. Snapshots are taken on time meanwhile.
-  private List<Job> jobs(Session session) throws Exception {
-    Callable<List<Job>> work =
-        () -> {
-          attempt(
-              session,
-              "replication",
-              () -> CopyUpkeep.run(session, pool, event -> hear(session, event)));
-          List<Job> jobs = new ArrayList<>();
-          // Pool by pool, so that a damaged one stops no other.
-          for (String each : pool == null ? pools(session) : List.of(pool)) {
-            attempt(session, each, () -> jobs.addAll(runJobs(session, each)));
-          }
-          return jobs;
-        };
-    FutureTask<List<Job>> running = new FutureTask<>(work);
-    Thread.ofPlatform().name("jobs").start(running);
-    while (true) {
-      try {
-        return running.get(BETWEEN_SECONDS, TimeUnit.SECONDS);
-      } catch (TimeoutException _) {
-        session.varve().schedules().run(pool, false, event -> hear(session, event));
-      } catch (ExecutionException e) {
-        throw e.getCause() instanceof VarveException known ? known : e;
-      }
-    }
-  }
-
-  private List<Job> runJobs(Session session, String name) {
-    return JobResults.of(
-        session.varve(),
-        session.varve().jobs().runAll(name, (what, e) -> failed(session, name, what + ": ", e)));
-  }
-
-  private static List<String> pools(Session session) {
-    return session.varve().pools().list().stream().map(PoolView::name).toList();
-  }
-
-  private interface Step {
-    void run() throws IOException;
-  }
-
-  private void attempt(Session session, String subject, Step step) throws IOException {
+  private void printEarly(Session session, Record each) {
     try {
-      step.run();
-    } catch (CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      failed(session, subject, "", e);
+      if (!outputClosed && each instanceof UpkeepEvent event) {
+        print(session, event);
+        printed++;
+      }
+    } catch (ClosedOutputException _) {
+      // The upkeep continues. Printing the rest afterwards reports the error.
+      outputClosed = true;
     }
   }
 
-  private void failed(Session session, String subject, String prefix, VarveException e) {
-    hear(
-        session,
-        new UpkeepEvent(
-            Kind.FAILED, subject, List.of(), prefix + e.reason(), e.cure(), 0, List.of()));
-  }
-
-  private synchronized void hear(Session session, UpkeepEvent event) {
-    events.add(event);
-    counts.merge(event.kind(), Math.max(1, event.snapshots().size()), Integer::sum);
-    if (event.kind() != Kind.UNCHANGED) {
-      boolean bad = event.kind() == Kind.FAILED || event.kind() == Kind.FULL;
+  private static void print(Session session, UpkeepEvent event) {
+    if (event.kind() != UpkeepEventKind.UNCHANGED) {
+      boolean bad = event.kind() == UpkeepEventKind.FAILED || event.kind() == UpkeepEventKind.FULL;
       line(session, (bad ? "! " : "") + event.subject() + ": " + event.text());
-      if (!event.cure().isEmpty()) {
+      if (event.cure() != null) {
         line(session, "  cure: " + Problems.cure(event.cure()));
       }
     }
@@ -168,23 +97,25 @@ final class UpkeepAction extends Action {
     session.terminal().flush();
   }
 
-  private String summary(List<Job> jobs, int broken) {
+  private static String summary(UpkeepReport report) {
     List<String> parts = new ArrayList<>();
-    add(parts, Kind.TAKEN, "taken");
-    add(parts, Kind.DELETED, "deleted");
-    add(parts, Kind.EXPIRED, "expired");
-    add(parts, Kind.COPIED, "copied");
-    add(parts, Kind.UNCHANGED, "unchanged");
-    add(parts, Kind.FULL, "skipped");
-    add(parts, Kind.FAILED, "failed");
+    add(parts, report, UpkeepEventKind.TAKEN, "taken");
+    add(parts, report, UpkeepEventKind.DELETED, "deleted");
+    add(parts, report, UpkeepEventKind.EXPIRED, "expired");
+    add(parts, report, UpkeepEventKind.COPIED, "copied");
+    add(parts, report, UpkeepEventKind.UNCHANGED, "unchanged");
+    add(parts, report, UpkeepEventKind.FULL, "skipped");
+    add(parts, report, UpkeepEventKind.FAILED, "failed");
+    List<Job> jobs = report.jobs();
+    long done = jobs.stream().filter(job -> job.state() == JobState.DONE).count();
+    long broken = jobs.stream().filter(Job::needsAction).count();
+    long waiting = jobs.size() - done - broken;
     long freed =
-        events.stream().mapToLong(UpkeepEvent::freedBytes).sum()
+        report.events().stream().mapToLong(UpkeepEvent::freedBytes).sum()
             + jobs.stream().mapToLong(Job::freedBytes).sum();
-    int done = (int) jobs.stream().filter(job -> job.state() == JobState.DONE).count();
     if (done > 0) {
       parts.add(Count.of(done, "job") + " run");
     }
-    int waiting = jobs.size() - done - broken;
     if (waiting > 0) {
       parts.add(Count.of(waiting, "job") + " waiting (varve job list)");
     }
@@ -197,21 +128,15 @@ final class UpkeepAction extends Action {
     return parts.isEmpty() ? "nothing was due" : String.join(", ", parts);
   }
 
-  private void add(List<String> parts, Kind kind, String word) {
-    Integer count = counts.get(kind);
-    if (count != null) {
+  private static void add(
+      List<String> parts, UpkeepReport report, UpkeepEventKind kind, String word) {
+    int count =
+        report.events().stream()
+            .filter(event -> event.kind() == kind)
+            .mapToInt(event -> Math.max(1, event.snapshots().size()))
+            .sum();
+    if (count > 0) {
       parts.add(count + " " + word);
     }
-  }
-
-  private static Shapes.Shape shape(UpkeepEvent event) {
-    return Shapes.shape()
-        .with("kind", Shapes.word(event.kind()))
-        .with("subject", event.subject())
-        .with("snapshots", event.snapshots())
-        .with("text", event.text())
-        .with("cure", event.cure().isEmpty() ? null : event.cure())
-        .with("freedBytes", event.freedBytes())
-        .with("jobs", Shapes.ids(event.jobs()));
   }
 }

@@ -73,6 +73,14 @@ final class VmText {
     return lines;
   }
 
+  /// Prints warnings about libvirt's limits to standard error, one sentence per line. JSON output
+  /// has a `warnings` field instead.
+  static void warnings(Session session, List<String> warnings) {
+    for (String warning : warnings) {
+      ("! " + warning).replace(". ", ".\n  ").lines().forEach(session::note);
+    }
+  }
+
   /// One line for each writable disk that an operation leaves out.
   static List<String> excluded(String what, List<ExcludedDisk> disks) {
     return disks.stream()

@@ -31,10 +31,8 @@ public final class Authorization {
     if (caller.channel() == Caller.Channel.COMMAND) {
       return;
     }
-    if (RecordFields.value(request, "pool") instanceof String pool && !caller.sees(pool)) {
-      throw forbidden(
-          "'%s' has no access to pool '%s'".formatted(caller.name(), pool),
-          "Use a token that includes this pool.");
+    if (RecordFields.value(request, "pool") instanceof String pool) {
+      requirePool(caller, pool);
     }
     for (RecordComponent field : operation.requestType().getRecordComponents()) {
       boolean path = field.isAnnotationPresent(HostPath.class);
@@ -48,6 +46,17 @@ public final class Authorization {
           }
         }
       }
+    }
+  }
+
+  /// For a handler whose request names a pool in another field than `pool`.
+  ///
+  /// @throws ApiException with the status 403
+  public static void requirePool(Caller caller, String pool) {
+    if (!caller.sees(pool)) {
+      throw forbidden(
+          "'%s' has no access to pool '%s'".formatted(caller.name(), pool),
+          "Use a token that includes this pool.");
     }
   }
 

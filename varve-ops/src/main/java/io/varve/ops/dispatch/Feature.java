@@ -2,18 +2,33 @@
 package io.varve.ops.dispatch;
 
 import io.varve.ops.Handlers;
+import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.job.JobHandlers;
+import io.varve.ops.pool.PoolHandlers;
+import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
+import io.varve.ops.system.SystemHandlers;
 
 /// The packages of handlers. Each is loaded on first use, so a command loads only its own.
 enum Feature {
+  COPY,
+  DOCTOR,
+  POOL,
+  SCHEDULE,
+  SYSTEM,
   JOB,
   EXPORT,
   SNAPSHOT;
 
   void register(Handlers handlers) {
     switch (this) {
+      case COPY -> CopyHandlers.register(handlers);
+      case DOCTOR -> DoctorHandlers.register(handlers);
+      case POOL -> PoolHandlers.register(handlers);
+      case SCHEDULE -> ScheduleHandlers.register(handlers);
+      case SYSTEM -> SystemHandlers.register(handlers);
       case JOB -> JobHandlers.register(handlers);
       case EXPORT -> ExportHandlers.register(handlers);
       case SNAPSHOT -> SnapshotHandlers.register(handlers);

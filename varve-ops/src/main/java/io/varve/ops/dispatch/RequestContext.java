@@ -90,6 +90,11 @@ final class RequestContext implements OperationContext, ProgressListener {
     }
   }
 
+  @Override
+  public void event(Record event) {
+    observer.event(event);
+  }
+
   synchronized List<String> warnings() {
     return List.copyOf(warnings);
   }

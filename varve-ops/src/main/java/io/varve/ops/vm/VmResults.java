@@ -7,6 +7,8 @@ import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
+import io.varve.engine.Varve;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
@@ -65,6 +67,14 @@ public final class VmResults {
   /// The pools that have a disk of the VM.
   public static List<String> pools(VmView vm) {
     return disksInPools(vm).stream().map(Addresses::pool).distinct().toList();
+  }
+
+  /// The names of the pools on external storage.
+  static List<String> externalPools(Varve varve) {
+    return varve.pools().list().stream()
+        .filter(pool -> pool.kind() == io.varve.engine.model.PoolKind.EXTERNAL)
+        .map(PoolView::name)
+        .toList();
   }
 
   private static @Nullable String device(String name) {

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.copy;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+
+/// The operations that replicate disks.
+public final class CopyOperations {
+  public static final Operation<ListReplicas, ReplicaList> LIST =
+      Operation.get("listCopies", "/copies", ListReplicas.class)
+          .requires(Permission.VIEW, "Lists replicas and how far behind they are")
+          .returns(ReplicaList.class);
+
+  public static final Operation<SendDisks, Transfers> SEND =
+      Operation.post("sendDisks", "/copies", SendDisks.class)
+          .requires(Permission.OPERATE, "Replicates a disk, a pool or a VM")
+          .returns(Transfers.class);
+
+  public static final Operation<ForgetReplicas, ForgottenReplicas> FORGET =
+      Operation.delete("forgetCopy", "/copies", ForgetReplicas.class)
+          .requires(Permission.OPERATE, "Stops replicating to a destination")
+          .returns(ForgottenReplicas.class);
+
+  private CopyOperations() {}
+}

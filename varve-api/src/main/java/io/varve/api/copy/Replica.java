@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.copy;
+
+import io.varve.api.Doc;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A replica of a disk, as the sender has recorded it.")
+public record Replica(
+    @Doc("Address of the source.") String disk,
+    @Doc("The destination.") String to,
+    @Doc("The last snapshot sent, which is held on the source.") @Nullable String base,
+    @Doc("When the replica was last updated.") @Nullable Instant last,
+    @Doc("Number of snapshots that it lacks.") int behind,
+    @Doc("Why the last attempt failed.") @Nullable String problem,
+    @Doc("True if every upkeep updates it.") boolean follows,
+    @Doc("Snapshots that are not replicated because they are not on the current branch.")
+        List<String> omitted) {}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.copy;
+
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import io.varve.api.Doc;
+
+@Doc("Replicates a disk, a pool or a VM.")
+public record SendDisks(
+    @Doc("A disk, pool or VM; prefix an ambiguous name with `disk:`, `pool:` or `vm:`.")
+        String what,
+    @Doc("`POOL` on the server, or `HOST:POOL` through ssh, which needs the admin role.") String to,
+    @Doc("Also replicate on every upkeep.") boolean follow,
+    @Doc("Send only existing snapshots.") boolean noSnapshot,
+    @Doc("Ssh may ask for a password; only for a command that runs in its own process.") @JsonIgnore
+        boolean interactive) {}

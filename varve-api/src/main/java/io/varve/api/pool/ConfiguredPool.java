@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.pool;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A pool after a change of its settings.")
+public record ConfiguredPool(
+    @JsonUnwrapped Pool pool,
+    @Doc("Its reserve; null for external storage.") @Nullable Reserve reserve) {}

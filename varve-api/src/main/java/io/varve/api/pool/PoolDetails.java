@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.pool;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+
+@Doc("A pool with its space.")
+public record PoolDetails(
+    @JsonUnwrapped Pool pool,
+    @Doc("The size of the reserve on this file system.") long reserveBytes,
+    @Doc("Its space.") PoolAccount account,
+    @Doc("The reserve as configured.") Reserve reserve) {}

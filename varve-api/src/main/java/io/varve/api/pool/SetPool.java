@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.pool;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Changes the settings of a pool. Settings that are left out stay as they are.")
+public record SetPool(
+    @Doc("Its name.") String pool,
+    @Doc("How long deletes stay recoverable, such as `24h`, or `none`.")
+        @Nullable String undeleteFor,
+    @Doc("Number of layers above which clones are compacted, or `off`.")
+        @Nullable String compactDepth,
+    @Doc("Share of unreferenced data at which it is reclaimed, such as `30%`, or `off`.")
+        @Nullable String compactDead,
+    @Doc("Whether new layers have subclusters.") @Nullable Switch extendedL2,
+    @Doc("Free space that imports and merges leave untouched: `20G`, `3%` or `usual`.")
+        @Nullable String reserve) {}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.schedule;
+
+import io.varve.api.Doc;
+import io.varve.api.job.Job;
+import java.util.List;
+
+@Doc("The result of one upkeep.")
+public record UpkeepReport(
+    @Doc("What happened, in order.") List<UpkeepEvent> events,
+    @Doc("The jobs that were run.") List<Job> jobs,
+    @Doc("Disks that are close to libvirt's limit on layers.") List<String> warnings,
+    @Doc("True if everything that was due happened.") boolean ok,
+    @Doc(
+            "The exit code of 'varve upkeep': 0, 1 if something failed, 3 if a file system "
+                + "is too full.")
+        int exitCode) {}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.system;
+
+import io.varve.api.Doc;
+
+@Doc("Why something needs attention, most urgent first.")
+public enum AttentionKind {
+  /// A pool or disk cannot be read.
+  DAMAGE,
+  /// A pool's file system is nearly full.
+  LOW_SPACE,
+  /// A schedule takes no snapshots, or its snapshot is overdue.
+  SCHEDULE_FAILED,
+  /// Replication failed, or a replica is behind and has not been updated for more than a day.
+  REPLICA_STALE,
+  /// A job has failed or is blocked.
+  JOB_FAILED,
+  /// A VM is unreachable, or has an unfinished operation.
+  VM_PROBLEM,
+  /// A disk's backing chain is close to a limit of libvirt or QEMU, or above the pool's.
+  CHAIN_NEAR_LIMIT,
+  /// A pool has jobs that have been unfinished for more than an hour.
+  MERGE_BACKLOG
+}

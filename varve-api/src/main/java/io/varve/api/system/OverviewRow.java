@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.system;
+
+import io.varve.api.Doc;
+import io.varve.api.vm.VmStatus;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A VM, or a disk that belongs to no VM.")
+public record OverviewRow(
+    @Doc("`vm` or `disk`.") SubjectKind kind,
+    @Doc("The VM's name or the disk's address.") String name,
+    @Doc("The VM's run state; null for a disk.") @Nullable VmStatus status,
+    @Doc("Addresses of its disks in pools.") List<String> disks,
+    @Doc("Number of snapshots.") int snapshots,
+    @Doc("Number of layers of its deepest disk.") int depth,
+    @Doc("Its newest snapshot; for a VM, the newest that it can be reverted to.")
+        @Nullable NewestSnapshot newestSnapshot,
+    @Doc(
+            "Its newest replica; for a VM, that of the disk that is furthest behind, and "
+                + "null if a disk has none.")
+        @Nullable NewestReplica newestReplica,
+    @Doc(
+            "Data in its layers that only snapshots hold; null if it is unknown or was not "
+                + "requested.")
+        @Nullable Long snapshotBytes,
+    @Doc("Why it, or one of its disks, cannot be used now.") @Nullable String problem) {}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.system;
+
+import io.varve.api.Doc;
+
+@Doc("What a row or an attention item is about.")
+public enum SubjectKind {
+  /// A pool, by name.
+  POOL,
+  /// A VM, by name.
+  VM,
+  /// A disk, by address.
+  DISK,
+  /// A job, by id.
+  JOB
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.api.ApiException;
+import io.varve.api.Permission;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.FailedTransfer;
+import io.varve.api.copy.ForgetReplicas;
+import io.varve.api.copy.ForgottenReplicas;
+import io.varve.api.copy.ListReplicas;
+import io.varve.api.copy.Replica;
+import io.varve.api.copy.ReplicaList;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.Transfer;
+import io.varve.api.copy.Transfers;
+import io.varve.api.copy.UnreadablePool;
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.ops.Addresses;
+import io.varve.ops.Handlers;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Page;
+import io.varve.ops.dispatch.Authorization;
+import io.varve.ops.job.QueuedJobs;
+import io.varve.ops.vm.LibvirtWarnings;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// The handlers of [CopyOperations].
+public final class CopyHandlers {
+  private CopyHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(CopyOperations.LIST, CopyHandlers::list);
+    handlers.add(CopyOperations.SEND, CopyHandlers::send);
+    handlers.add(CopyOperations.FORGET, CopyHandlers::forget);
+  }
+
+  private static ReplicaList list(ListReplicas request, OperationContext context) {
+    NameFilter filter = new NameFilter(request.match());
+    List<UnreadablePool> unreadable = new ArrayList<>();
+    List<Replica> replicas =
+        context
+            .varve()
+            .copies()
+            .list((pool, why) ->
+                unreadable.add(
+                    new UnreadablePool(pool, why.code().name(), why.reason(), why.cure())))
+            .stream()
+            .filter(copy -> filter.matchesDisk(copy.disk()))
+            .map(copy ->
+                new Replica(
+                    copy.disk(),
+                    copy.to(),
+                    copy.base(),
+                    copy.last(),
+                    copy.behind(),
+                    copy.problem(),
+                    copy.following(),
+                    copy.omitted()))
+            .toList();
+    Page<Replica> page = Page.of(replicas, request.limit(), request.offset());
+    return new ReplicaList(page.items(), unreadable, page.total());
+  }
+
+  private static Transfers send(SendDisks request, OperationContext context) throws IOException {
+    Destination to = destination(request.to(), context);
+    Varve varve = context.varve();
+    varve.vms().recover();
+    List<String> disks = sources(request.what(), to, context);
+    Results results = new Results(to, new ArrayList<>(), new LinkedHashMap<>());
+    Copies.Snapshotting policy =
+        request.noSnapshot() ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
+    new ReplicationRound(context, disks, policy, !request.interactive()).send(disks, to, results);
+    List<String> warnings = List.of();
+    if (request.follow()) {
+      varve.copies().follow(request.what(), to.toString(), true);
+      warnings = LibvirtWarnings.ofFollowed(varve, disks);
+    }
+    Collection<VarveException> failures = results.failures().values();
+    // If all disks have failed for the same reason, the request has.
+    if (results.sent().isEmpty()
+        && failures.stream().map(VarveException::reason).distinct().count() == 1) {
+      warnings.forEach(context::warn);
+      throw failures.iterator().next();
+    }
+    QueuedJobs.run(
+        varve, results.sent().stream().flatMap(each -> each.jobs().stream()).toList(), false);
+    List<FailedTransfer> failed = new ArrayList<>();
+    results
+        .failures()
+        .forEach((disk, why) ->
+            failed.add(new FailedTransfer(disk, why.code().name(), why.reason(), why.cure())));
+    return new Transfers(results.sent(), failed, warnings);
+  }
+
+  private record Results(Destination to, List<Transfer> sent, Map<String, VarveException> failures)
+      implements Copies.Listener {
+    @Override
+    public void sent(CopyOutcome outcome) {
+      sent.add(TransferResults.of(outcome, to));
+    }
+
+    @Override
+    public void failed(String disk, VarveException why) {
+      failures.put(disk, why);
+    }
+  }
+
+  private static List<String> sources(String what, Destination to, OperationContext context) {
+    List<String> disks = context.varve().copies().disks(what);
+    if (disks.isEmpty()) {
+      throw ApiException.usage(
+          "pool " + what + " has no disks", "name another pool, or create a disk first");
+    }
+    if (disks.size() > 1 && to.disk() != null) {
+      throw ApiException.usage(
+          "%s disks cannot all be named '%s'".formatted(disks.size(), to.disk()),
+          "give only the pool as the destination");
+    }
+    disks.forEach(disk -> context.concerns(Addresses.pool(disk)));
+    return disks;
+  }
+
+  /// Parses a destination and checks that the caller may use it. The engine's view is not enough:
+  /// upkeep follows a destination with its own rights.
+  private static Destination destination(String text, OperationContext context) {
+    Destination to = Destination.parse(text);
+    if (to.host() != null) {
+      Authorization.require(context.caller(), Permission.ADMINISTER, "an ssh target");
+    } else {
+      Authorization.requirePool(context.caller(), to.pool());
+      context.concerns(to.pool());
+    }
+    return to;
+  }
+
+  private static ForgottenReplicas forget(ForgetReplicas request, OperationContext context) {
+    String to = destination(request.to(), context).toString();
+    Copies copies = context.varve().copies();
+    boolean followed = copies.follow(request.what(), to, false);
+    List<String> disks = List.of();
+    try {
+      disks = copies.disks(request.what());
+    } catch (NotFoundException e) {
+      // A source that was followed and then deleted has no snapshots to release.
+      if (!followed) {
+        throw e;
+      }
+    }
+    for (String disk : disks) {
+      context.concerns(Addresses.pool(disk));
+      copies.forget(DiskAddress.parseDisk(disk), to);
+    }
+    return new ForgottenReplicas(request.what(), to);
+  }
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.engine.Copies;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.Addresses;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/// The replication step of upkeep: updates the replicas of everything that is followed.
+public final class FollowedReplication {
+  private FollowedReplication() {}
+
+  /// @param pool only what is followed in this pool; null for all
+  /// @param events receives each event with its destination
+  public static void run(
+      OperationContext context, @Nullable String pool, BiConsumer<String, UpkeepEvent> events)
+      throws IOException {
+    Copies copies = context.varve().copies();
+    List<Copies.Followed> due =
+        copies.followed().stream().filter(each -> pool == null || isIn(each, pool)).toList();
+    // One batch for each destination, so that disks of a VM which are followed singly move
+    // together.
+    Map<String, Set<String>> byDestination = new LinkedHashMap<>();
+    for (Copies.Followed each : due) {
+      if (each.problem() != null) {
+        String cure =
+            "If it no longer exists, stop replicating it: varve copy forget %s %s"
+                .formatted(ShellWord.of(each.what()), ShellWord.of(each.to()));
+        events.accept(each.to(), failure(each.what(), each.to(), each.problem(), cure));
+      } else if (!each.disks().isEmpty()) {
+        byDestination.computeIfAbsent(each.to(), _ -> new LinkedHashSet<>()).addAll(each.disks());
+        recordDiskId(copies, each, events);
+      }
+    }
+    List<String> all = byDestination.values().stream().flatMap(Set::stream).toList();
+    ReplicationRound run =
+        new ReplicationRound(context, all, Copies.Snapshotting.UNLESS_SCHEDULED, true);
+    for (Map.Entry<String, Set<String>> each : byDestination.entrySet()) {
+      Destination place = Destination.parse(each.getKey());
+      run.send(List.copyOf(each.getValue()), place, new Reporter(place, events));
+    }
+  }
+
+  /// Following a disk again records its id, which older versions and recreated disks lack.
+  private static void recordDiskId(
+      Copies copies, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
+    try {
+      if (followed.what().startsWith("disk:")) {
+        copies.follow(followed.what(), followed.to(), true);
+      }
+    } catch (VarveException e) {
+      events.accept(
+          followed.to(), note(followed.what(), "a rename would not be followed: " + e.reason()));
+    }
+  }
+
+  /// A VM with one disk in the pool is replicated as a whole.
+  private static boolean isIn(Copies.Followed followed, String pool) {
+    return followed.what().equals("pool:" + pool)
+        || followed.what().startsWith("disk:" + pool + "/")
+        || (followed.what().startsWith("vm:") && followed.problem() != null)
+        || followed.disks().stream().anyMatch(disk -> disk.startsWith(pool + "/"));
+  }
+
+  private static UpkeepEvent failure(String subject, String to, String reason, String cure) {
+    String text = "not replicated to %s: %s".formatted(to, reason);
+    return new UpkeepEvent(
+        Kind.FAILED, subject, List.of(), text, cure, 0, List.of(), List.of(), pools(subject));
+  }
+
+  /// The pool of a disk's address. Other subjects are sources that no longer exist.
+  private static List<String> pools(String subject) {
+    return subject.contains(":") ? List.of() : List.of(Addresses.pool(subject));
+  }
+
+  private static UpkeepEvent note(String subject, String text) {
+    return new UpkeepEvent(Kind.NOTE, subject, List.of(), text, "", 0, List.of());
+  }
+
+  private record Reporter(Destination place, BiConsumer<String, UpkeepEvent> events)
+      implements Copies.Listener {
+    @Override
+    public void sent(CopyOutcome outcome) {
+      String problem = outcome.problem();
+      // Otherwise the disk waits for its next scheduled snapshot, or its replica did not follow.
+      if (!outcome.sent().isEmpty() || (outcome.upToDate() && problem == null)) {
+        Kind kind = outcome.sent().isEmpty() ? Kind.UNCHANGED : Kind.COPIED;
+        String text = TransferResults.describe(TransferResults.of(outcome, place), ByteSize::human);
+        events.accept(
+            place.toString(),
+            new UpkeepEvent(
+                kind,
+                outcome.disk(),
+                outcome.sent(),
+                text,
+                "",
+                0,
+                outcome.jobs(),
+                List.of(),
+                pools(outcome.disk())));
+      }
+      for (String warning : outcome.warnings()) {
+        events.accept(
+            place.toString(),
+            warning.equals(problem)
+                ? failure(outcome.disk(), place.toString(), warning, "")
+                : note(outcome.disk(), warning));
+      }
+    }
+
+    @Override
+    public void failed(String disk, VarveException why) {
+      events.accept(place.toString(), failure(disk, place.toString(), why.reason(), why.cure()));
+    }
+  }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.util.List;
+
+/// Opens a connection for each destination of a run, and records failures for `copy list`.
+final class ReplicationRound {
+  private final OperationContext context;
+  private final Copies.Run run;
+  private final boolean batch;
+
+  /// @param disks all disks that the run will send
+  /// @param batch nobody can type a password
+  ReplicationRound(
+      OperationContext context, List<String> disks, Copies.Snapshotting policy, boolean batch) {
+    this.context = context;
+    this.run = context.varve().copies().begin(disks, policy);
+    this.batch = batch;
+  }
+
+  void send(List<String> disks, Destination place, Copies.Listener listener) throws IOException {
+    Copies.Listener recording =
+        new Copies.Listener() {
+          @Override
+          public void sent(CopyOutcome outcome) {
+            listener.sent(outcome);
+          }
+
+          @Override
+          public void failed(String disk, VarveException why) {
+            listener.failed(disk, why);
+            record(disk, place, why);
+          }
+        };
+    ReceiverLink link;
+    try {
+      link = ReceiverLink.open(context, place, batch);
+    } catch (VarveException e) {
+      disks.forEach(disk -> recording.failed(disk, e));
+      return;
+    }
+    try (link) {
+      run.send(link.connection(), disks, place.disk(), place.toString(), recording);
+    }
+  }
+
+  private void record(String disk, Destination place, VarveException why) {
+    try {
+      context.varve().copies().failed(DiskAddress.parseDisk(disk), place.toString(), why.reason());
+    } catch (VarveException e) {
+      // The failure itself has been reported; only `copy list` will not show it.
+      why.addSuppressed(e);
+    }
+  }
+}

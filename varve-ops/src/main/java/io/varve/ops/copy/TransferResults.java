@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.api.copy.Transfer;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.Count;
+import java.util.function.LongFunction;
+
+/// The result of replicating one disk, as a record and as a sentence.
+public final class TransferResults {
+  private TransferResults() {}
+
+  static Transfer of(CopyOutcome outcome, Destination to) {
+    return new Transfer(
+        outcome.disk(),
+        to.toString(),
+        outcome.base(),
+        outcome.sent(),
+        outcome.sentBytes(),
+        outcome.resumedBytes(),
+        outcome.jobs(),
+        outcome.snapshot(),
+        outcome.upToDate(),
+        outcome.warnings(),
+        outcome.problem(),
+        outcome.omitted());
+  }
+
+  /// @param size formats a number of bytes
+  public static String describe(Transfer transfer, LongFunction<String> size) {
+    if (transfer.snapshot() == null) {
+      return "nothing was sent to " + transfer.to();
+    }
+    if (transfer.sent().isEmpty()) {
+      return transfer.upToDate()
+          ? "nothing has changed since @%s, which %s has"
+              .formatted(transfer.snapshot(), transfer.to())
+          : "%s already has @%s; later changes were not sent"
+              .formatted(transfer.to(), transfer.snapshot());
+    }
+    return "sent %s to %s, up to @%s: %s%s"
+        .formatted(
+            Count.of(transfer.sent().size(), "snapshot"),
+            transfer.to(),
+            transfer.sent().getLast(),
+            size.apply(transfer.sentBytes()),
+            transfer.resumedBytes() == 0
+                ? ""
+                : ", resumed after " + size.apply(transfer.resumedBytes()));
+  }
+}

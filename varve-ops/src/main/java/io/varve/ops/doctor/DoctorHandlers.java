@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.doctor;
+
+import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.doctor.Examination;
+import io.varve.api.doctor.ExaminePools;
+import io.varve.api.doctor.Finding;
+import io.varve.api.doctor.FindingKind;
+import io.varve.api.doctor.PoolFindings;
+import io.varve.engine.Varve;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.PoolView;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.vm.LibvirtWarnings;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+
+/// Registers the handlers of [DoctorOperations], and has those that examine pools.
+public final class DoctorHandlers {
+  private DoctorHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(DoctorOperations.EXAMINE, DoctorHandlers::examine);
+    handlers.add(
+        DoctorOperations.EXAMINE_POOL,
+        (q, context) -> examine(new ExaminePools(List.of(q.pool()), q.fix(), q.deep()), context));
+    handlers.add(DoctorOperations.CHECK, LayerChecks::check);
+    handlers.add(DoctorOperations.ADOPT, Adoptions::adopt);
+  }
+
+  private static Examination examine(ExaminePools request, OperationContext context) {
+    Varve varve = context.varve();
+    List<String> names =
+        request.pools().isEmpty()
+            ? varve.pools().list().stream().map(PoolView::name).toList()
+            : request.pools();
+    List<PoolFindings> findings = new ArrayList<>();
+    for (String name : names) {
+      context.concerns(name);
+      findings.add(
+          result(varve.upkeep().doctor(name, new DoctorSpec(request.fix(), request.deep()))));
+    }
+    return new Examination(
+        findings,
+        LibvirtWarnings.nearLimit(varve, names::contains),
+        LowSpaceCheck.of(
+            varve.pools().list().stream()
+                .filter(pool -> names.contains(pool.name()))
+                .map(PoolView::path)));
+  }
+
+  private static PoolFindings result(DoctorReport report) {
+    return new PoolFindings(
+        report.pool(),
+        report.layers(),
+        report.mendable(),
+        report.forPeople(),
+        report.ailments().stream()
+            .map(each ->
+                new Finding(
+                    Enums.convert(each.kind(), FindingKind.class),
+                    Objects.toString(each.file(), null),
+                    each.problem(),
+                    each.repair(),
+                    each.cure().isEmpty() ? null : each.cure(),
+                    each.mended()))
+            .toList());
+  }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.pool;
+
+import io.varve.api.ApiException;
+import io.varve.api.pool.ConfiguredPool;
+import io.varve.api.pool.Pool;
+import io.varve.api.pool.PoolKind;
+import io.varve.api.pool.SetPool;
+import io.varve.api.pool.Switch;
+import io.varve.engine.Pools;
+import io.varve.engine.model.CompactionPolicy;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.StoreReserve;
+import io.varve.ops.Fields;
+import io.varve.ops.OperationContext;
+import java.time.Duration;
+
+/// Changes the settings of a pool. Every value is parsed before the first one is stored.
+final class PoolSettings {
+  private static final int MAX_DEPTH = 1 << 14;
+
+  private PoolSettings() {}
+
+  static ConfiguredPool set(SetPool request, OperationContext context) {
+    String pool = request.pool();
+    if (request.equals(new SetPool(pool, null, null, null, null, null))) {
+      throw ApiException.usage("nothing to set", "give a setting, for example `undeleteFor` 24h");
+    }
+    Pools pools = context.varve().pools();
+    Duration undeleteFor = Fields.duration("undeleteFor", request.undeleteFor());
+    StoreReserve reserve = request.reserve() == null ? null : reserve(request.reserve());
+    CompactionPolicy policy = policy(request, pools.compaction(pool));
+    if (request.extendedL2() != null) {
+      pools.setExtendedL2(pool, request.extendedL2() == Switch.ON);
+    }
+    if (reserve != null) {
+      pools.setReserve(pool, reserve);
+    }
+    PoolView after = pools.setCompaction(pool, policy);
+    if (undeleteFor != null) {
+      after = pools.setUndelete(pool, undeleteFor);
+    }
+    Pool result = PoolResults.of(after);
+    return new ConfiguredPool(
+        result, result.kind() == PoolKind.VIRTUAL ? Reserves.result(pools.reserve(pool)) : null);
+  }
+
+  private static StoreReserve reserve(String text) {
+    try {
+      return Reserves.parse(text);
+    } catch (IllegalArgumentException _) {
+      throw ApiException.usage(
+          "`reserve`: '" + text + "' is not a valid reserve", "use 20G, usual, or 3%");
+    }
+  }
+
+  private static CompactionPolicy policy(SetPool request, CompactionPolicy old) {
+    String depth = request.compactDepth();
+    String dead = request.compactDead();
+    return new CompactionPolicy(
+        depth == null ? old.softDepth() : limit("compactDepth", depth, 2, MAX_DEPTH),
+        dead == null
+            ? old.deadPercent()
+            : limit("compactDead", dead.replaceFirst("%$", ""), 1, 100));
+  }
+
+  /// 0 for `off`.
+  private static int limit(String field, String text, int min, int max) {
+    if (text.equals("off")) {
+      return 0;
+    }
+    int number = text.matches("\\+?\\d{1,9}") ? Integer.parseInt(text) : -1;
+    if (number < min || number > max) {
+      throw ApiException.usage(
+          "`%s` is '%s'".formatted(field, text),
+          "give a number from %d to %d, or off".formatted(min, max));
+    }
+    return number;
+  }
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.schedule;
+
+import io.varve.api.ApiException;
+import io.varve.api.Permission;
+import io.varve.api.schedule.ListSchedules;
+import io.varve.api.schedule.RemoveSchedule;
+import io.varve.api.schedule.RemovedSchedule;
+import io.varve.api.schedule.SavedSchedule;
+import io.varve.api.schedule.ScheduleList;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.ScheduleScope;
+import io.varve.api.schedule.ScheduleStatus;
+import io.varve.api.schedule.SetSchedule;
+import io.varve.engine.Schedules;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+/// Registers the handlers of [ScheduleOperations], and has those that set and list schedules.
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Page;
+import io.varve.ops.dispatch.Authorization;
+import io.varve.ops.vm.FreezeTimeouts;
+import io.varve.ops.vm.LibvirtWarnings;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+public final class ScheduleHandlers {
+  private ScheduleHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(ScheduleOperations.LIST, ScheduleHandlers::list);
+    handlers.add(ScheduleOperations.SET, ScheduleHandlers::set);
+    handlers.add(ScheduleOperations.REMOVE, ScheduleHandlers::remove);
+    handlers.add(ScheduleOperations.PREVIEW_RETENTION, RetentionTimeline::preview);
+    handlers.add(
+        ScheduleOperations.UPKEEP, (request, context) -> new UpkeepTask(request, context).run());
+  }
+
+  private static ScheduleList list(ListSchedules request, OperationContext context) {
+    Schedules schedules = context.varve().schedules();
+    NameFilter filter = new NameFilter(request.match());
+    Page<ScheduleStatus> page =
+        Page.of(
+            schedules.list().stream()
+                .filter(view -> filter.matchesDisk(view.schedule().subject().name()))
+                .map(ScheduleResults::of)
+                .toList(),
+            request.limit(),
+            request.offset());
+    return new ScheduleList(page.items(), schedules.unreadable(), page.total());
+  }
+
+  private static SavedSchedule set(SetSchedule request, OperationContext context) {
+    Schedules schedules = context.varve().schedules();
+    ScheduleSubject subject = subject(request.what(), context);
+    Schedule before =
+        schedules.list().stream()
+            .map(ScheduleView::schedule)
+            .filter(each -> each.subject().equals(subject))
+            .findFirst()
+            .orElse(null);
+    Schedule after = schedules.set(merged(request, subject, before));
+    return new SavedSchedule(
+        ScheduleResults.of(after),
+        after.keep().isNone() ? List.of() : LibvirtWarnings.ofSchedule(context.varve(), subject),
+        before == null);
+  }
+
+  private static Schedule merged(
+      SetSchedule request, ScheduleSubject subject, @Nullable Schedule before) {
+    try {
+      Schedule base;
+      if (request.keep() != null) {
+        Keep keep = Keep.parse(request.keep());
+        base =
+            before == null
+                ? new Schedule(subject, keep, Cadence.of(keep), Schedule.USUAL_STOP, false)
+                : new Schedule(
+                    subject,
+                    keep,
+                    Cadence.of(keep),
+                    before.stopAt(),
+                    before.quiesce(),
+                    before.freezeTimeout());
+      } else if (before != null) {
+        base = before;
+      } else {
+        throw ApiException.usage(
+            "%s has no schedule yet, and `keep` is missing".formatted(subject),
+            "run: varve schedule set %s --keep 24h,7d,4w".formatted(request.what()));
+      }
+      boolean quiesce = Objects.requireNonNullElse(request.quiesce(), base.quiesce());
+      Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), quiesce);
+      return new Schedule(
+          subject,
+          base.keep(),
+          request.every() == null ? base.every() : Cadence.parse(request.every()),
+          request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
+          quiesce,
+          timeout == null && quiesce ? base.freezeTimeout() : timeout);
+    } catch (IllegalArgumentException e) {
+      throw invalid(e);
+    }
+  }
+
+  static ApiException invalid(IllegalArgumentException cause) {
+    return ApiException.usage(String.valueOf(cause.getMessage()), "see: varve schedule set --help");
+  }
+
+  private static int percent(String text) {
+    try {
+      return Integer.parseInt(text.strip().replaceFirst("\\s*%$", ""));
+    } catch (NumberFormatException e) {
+      throw new IllegalArgumentException("'" + text + "' is not a percentage, such as 90%", e);
+    }
+  }
+
+  private static RemovedSchedule remove(RemoveSchedule request, OperationContext context) {
+    ScheduleSubject subject = subject(request.what(), context);
+    context.varve().schedules().remove(subject);
+    return new RemovedSchedule(
+        request.what(), Enums.convert(subject.kind(), ScheduleScope.class), subject.name());
+  }
+
+  /// Resolves the subject of a change, and checks that the caller may change its schedule.
+  private static ScheduleSubject subject(String what, OperationContext context) {
+    ScheduleSubject subject = context.varve().schedules().subject(what);
+    SubjectPools.of(context.varve(), subject).forEach(context::concerns);
+    if (subject.kind() == ScheduleSubject.Kind.POOL) {
+      Authorization.require(context.caller(), Permission.ADMINISTER, "the schedule of a pool");
+    }
+    return subject;
+  }
+}

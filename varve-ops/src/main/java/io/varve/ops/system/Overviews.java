@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.system;
+
+import io.varve.api.pool.PoolKind;
+import io.varve.api.system.NewestReplica;
+import io.varve.api.system.NewestSnapshot;
+import io.varve.api.system.Overview;
+import io.varve.api.system.OverviewRow;
+import io.varve.api.system.PoolSummary;
+import io.varve.api.system.ShowOverview;
+import io.varve.api.system.SubjectKind;
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.VmSnapshot;
+import io.varve.api.vm.VmStatus;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.model.VmView;
+import io.varve.engine.serve.DiskHost;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Page;
+import io.varve.ops.vm.VmResults;
+import java.io.File;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Collects the overview of pools, VMs and disks.
+public final class Overviews {
+  private final OperationContext context;
+  private final Inventory inventory;
+  private final boolean withSpace;
+
+  private Overviews(OperationContext context, boolean withSpace) {
+    this.context = context;
+    this.inventory = Inventory.read(context, withSpace);
+    this.withSpace = withSpace;
+  }
+
+  public static Overview collect(ShowOverview request, OperationContext context) {
+    Overviews overview = new Overviews(context, !request.noSpace());
+    Page<Supplier<OverviewRow>> page =
+        Page.of(overview.rows(new NameFilter(request.match())), request.limit(), request.offset());
+    List<PoolSummary> pools = overview.pools();
+    return new Overview(
+        overview.inventory.time(),
+        pools,
+        page.items().stream().map(Supplier::get).toList(),
+        new Attention(context, overview.inventory).items(pools),
+        page.total());
+  }
+
+  private List<PoolSummary> pools() {
+    Map<String, Long> backlog = DiskHost.of(context.varve()).backlog();
+    Map<String, List<String>> disks =
+        inventory.disks().keySet().stream().collect(Collectors.groupingBy(Addresses::pool));
+    List<PoolSummary> summaries = new ArrayList<>();
+    for (PoolView pool : inventory.pools()) {
+      File folder = pool.path().toFile();
+      // A block device has no file system of its own to ask.
+      boolean measured = pool.problem() == null && folder.isDirectory();
+      List<String> own = disks.getOrDefault(pool.name(), List.of());
+      summaries.add(
+          new PoolSummary(
+              pool.name(),
+              Enums.convert(pool.kind(), PoolKind.class),
+              pool.disks(),
+              pool.snapshots(),
+              pool.allocatedBytes(),
+              measured ? folder.getUsableSpace() : null,
+              measured ? folder.getTotalSpace() : null,
+              own.size() == pool.disks() ? held(own) : null,
+              backlog.getOrDefault(pool.name(), 0L),
+              pool.problem()));
+    }
+    return summaries;
+  }
+
+  private @Nullable Long held(List<String> disks) {
+    return withSpace ? inventory.heldBy(disks) : null;
+  }
+
+  /// Lazy, because the row of a disk lists its snapshots.
+  private List<Supplier<OverviewRow>> rows(NameFilter filter) {
+    List<Supplier<OverviewRow>> rows = new ArrayList<>();
+    Map<String, DiskView> withoutVm = new TreeMap<>(inventory.disks());
+    for (VmView vm : inventory.vms()) {
+      List<String> disks = VmResults.disksInPools(vm);
+      disks.forEach(withoutVm::remove);
+      if (filter.matches(vm.name()) || disks.stream().anyMatch(filter::matchesDisk)) {
+        rows.add(() -> row(vm, disks));
+      }
+    }
+    for (DiskView disk : withoutVm.values()) {
+      if (filter.matchesDisk(disk.address())) {
+        rows.add(() -> row(disk));
+      }
+    }
+    return rows;
+  }
+
+  private OverviewRow row(VmView vm, List<String> addresses) {
+    List<DiskView> disks =
+        addresses.stream().map(inventory.disks()::get).filter(Objects::nonNull).toList();
+    List<VmSnapshotView> usable =
+        vm.snapshots().stream().filter(each -> each.problem() == null).toList();
+    VmSnapshot newest = usable.isEmpty() ? null : VmResults.of(usable.getLast());
+    return new OverviewRow(
+        SubjectKind.VM,
+        vm.name(),
+        Enums.convert(vm.status(), VmStatus.class),
+        addresses,
+        usable.size(),
+        disks.stream().mapToInt(DiskView::depth).max().orElse(0),
+        newest == null ? null : snapshot(newest.name(), newest.created(), newest.reached()),
+        replica(addresses),
+        held(addresses),
+        Stream.concat(Stream.of(vm.problem()), disks.stream().map(DiskView::problem))
+            .filter(Objects::nonNull)
+            .findFirst()
+            .orElse(null));
+  }
+
+  private OverviewRow row(DiskView disk) {
+    List<String> addresses = List.of(disk.address());
+    List<SnapshotView> snapshots =
+        disk.snapshots() == 0
+            ? List.of()
+            : Inventory.attempt(
+                context,
+                "the snapshots of " + disk.address(),
+                () -> context.varve().snapshots().list(DiskAddress.disk(disk.pool(), disk.name())),
+                List.of());
+    return new OverviewRow(
+        SubjectKind.DISK,
+        disk.address(),
+        null,
+        addresses,
+        disk.snapshots(),
+        disk.depth(),
+        snapshots.isEmpty()
+            ? null
+            : snapshot(snapshots.getLast().name(), snapshots.getLast().created(), null),
+        replica(addresses),
+        held(addresses),
+        disk.problem());
+  }
+
+  private NewestSnapshot snapshot(String name, Instant created, @Nullable Consistency consistency) {
+    return new NewestSnapshot(name, created, inventory.ageSeconds(created), consistency);
+  }
+
+  /// A VM is only as well replicated as its worst disk.
+  private @Nullable NewestReplica replica(List<String> disks) {
+    NewestReplica worst = null;
+    for (String disk : disks) {
+      NewestReplica newest = newestReplica(disk);
+      if (newest == null) {
+        return null;
+      }
+      if (worst == null || newest.updated().isBefore(worst.updated())) {
+        worst = newest;
+      }
+    }
+    return worst;
+  }
+
+  private @Nullable NewestReplica newestReplica(String disk) {
+    NewestReplica newest = null;
+    for (CopyView copy : inventory.replicas().getOrDefault(disk, List.of())) {
+      Instant last = copy.last();
+      if (last != null && (newest == null || last.isAfter(newest.updated()))) {
+        newest = new NewestReplica(copy.to(), last, inventory.ageSeconds(last), copy.behind());
+      }
+    }
+    return newest;
+  }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.system;
+
+import io.varve.api.system.Health;
+import io.varve.api.system.HealthStatus;
+import io.varve.api.system.PoolHealth;
+import io.varve.api.system.SystemOperations;
+import io.varve.api.system.Version;
+import io.varve.engine.Varve;
+import io.varve.ops.Handlers;
+import java.util.List;
+
+/// Registers the handlers of [SystemOperations], and has those for the version and health.
+public final class SystemHandlers {
+  private SystemHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(SystemOperations.VERSION, (_, _) -> version());
+    handlers.add(SystemOperations.HEALTH, (_, context) -> health(context.varve()));
+    handlers.add(SystemOperations.OVERVIEW, Overviews::collect);
+  }
+
+  /// The launcher reads the version and the commit from a file that the build writes.
+  public static Version version() {
+    String version = System.getProperty("varve.version", "");
+    String commit = System.getProperty("varve.commit", "");
+    return new Version(
+        version.isEmpty() ? "from a source checkout" : version,
+        Runtime.version().toString(),
+        System.getProperty("os.name") + " " + System.getProperty("os.version"),
+        commit.isEmpty() ? null : commit);
+  }
+
+  private static Health health(Varve varve) {
+    List<PoolHealth> pools =
+        varve.pools().list().stream()
+            .map(pool -> new PoolHealth(pool.name(), pool.problem()))
+            .toList();
+    boolean usable = pools.stream().allMatch(pool -> pool.problem() == null);
+    return new Health(usable ? HealthStatus.OK : HealthStatus.DEGRADED, pools);
+  }
+}

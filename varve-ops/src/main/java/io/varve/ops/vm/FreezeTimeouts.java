@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.ops.Fields;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// Parses the `freezeTimeout` field of a request.
+public final class FreezeTimeouts {
+  private FreezeTimeouts() {}
+
+  /// Null if the field was not given.
+  public static @Nullable Duration parse(@Nullable String text, boolean quiesce) {
+    Duration timeout = Fields.duration("freezeTimeout", text);
+    if (timeout != null && !quiesce) {
+      throw ApiException.usage("`freezeTimeout` requires `quiesce`", "add `quiesce`");
+    }
+    try {
+      return new VmSnapshotSpec(quiesce, false, timeout).freezeTimeout();
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(String.valueOf(e.getMessage()), "write: `freezeTimeout` 2min");
+    }
+  }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.Role;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.ForgetReplicas;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.Transfers;
+import io.varve.ops.Caller;
+import io.varve.ops.OpsBed;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class CopyHandlersTest {
+  @TempDir Path folder;
+  private OpsBed bed;
+
+  @BeforeEach
+  void open() throws IOException {
+    bed = new OpsBed(folder);
+    bed.pool("main", "shop");
+    bed.pool("usb");
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+  }
+
+  private Transfers follow(Caller caller, String to) {
+    return bed.call(
+        caller, CopyOperations.SEND, new SendDisks("main/shop", to, true, false, false));
+  }
+
+  @Test
+  void anOperatorReplicatesToALocalPoolButNotThroughSsh() {
+    Caller operator = OpsBed.token(Role.OPERATOR);
+    assertThat(follow(operator, "usb").copies()).hasSize(1);
+    // The source does not exist, so ssh would not be started even if the check were missing.
+    assertThatThrownBy(() ->
+            bed.call(
+                operator,
+                CopyOperations.SEND,
+                new SendDisks("none", "localhost:main", false, false, false)))
+        .hasMessageContaining("an ssh target requires the role admin");
+    assertThatThrownBy(() ->
+            bed.call(
+                operator, CopyOperations.FORGET, new ForgetReplicas("main/shop", "localhost:main")))
+        .hasMessageContaining("an ssh target requires the role admin");
+  }
+
+  @Test
+  void aCallerCannotMakeUpkeepWriteIntoAPoolThatItMayNotUse() {
+    assertThatThrownBy(() -> follow(OpsBed.token(Role.OPERATOR, "main"), "usb"))
+        .hasMessageContaining("no access to pool 'usb'");
+    assertThat(bed.varve().copies().followed()).isEmpty();
+  }
+}
