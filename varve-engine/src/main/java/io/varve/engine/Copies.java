@@ -25,14 +25,14 @@ public interface Copies {
   ///
   /// @param disks addresses of all disks that the run will send
   default Run begin(List<String> disks, Snapshotting policy) {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "replicate several disks in one run");
   }
 
   /// The addresses of the disks of a pool, a disk or a VM.
   ///
   /// @param what as [Schedules#subject] reads it
   default List<String> disks(String what) {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "list the disks of a replication source");
   }
 
   /// Serves one connection until the sender closes it.

@@ -30,7 +30,7 @@ public interface Disks {
   /// As [#importImage(String, String, Path, LayerFormat)], for an image that is a part of a file,
   /// or that must stand alone.
   default CloneOutcome importImage(String pool, String name, ImportSpec image) {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "import an image by its specification");
   }
 
   /// Takes an existing qcow2 image (or a block device that holds one) of an external pool as a

@@ -39,6 +39,15 @@ public final class Names {
         && name.getBytes(StandardCharsets.UTF_8).length <= VarveIdentity.MAX_NAME;
   }
 
+  /// Appends a suffix to a valid name, which is shortened if necessary.
+  public static String withSuffix(String name, String suffix) {
+    String stem = name;
+    while (!isValid(stem + suffix) && stem.length() > 1) {
+      stem = stem.substring(0, stem.length() - 1);
+    }
+    return stem + suffix;
+  }
+
   /// The text with each letter and its accents in one character, as keyboards write them. macOS
   /// parts them in the names of files, and one name must not become two that look alike.
   public static String composed(String text) {

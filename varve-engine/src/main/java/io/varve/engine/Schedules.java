@@ -16,9 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Scheduled snapshots, retention and expiry. Nothing runs by itself: a timer calls [#run].
 ///
-/// The schedule of a pool or a disk is stored in the pool and moves with it. The schedule of a VM
-/// is stored in the home. Every method may be called from any thread and any process, and throws
-/// [VarveException].
+/// Schedules are stored in the pools and move with them. Every method may be called from any thread
+/// and any process, and throws [VarveException].
 public interface Schedules {
   /// What a name is: `pool:main`, `disk:main/shop`, `vm:web`, or without the first word what alone
   /// has the name.

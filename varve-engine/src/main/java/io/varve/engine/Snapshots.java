@@ -7,6 +7,7 @@ import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.HoldView;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import java.time.Duration;
@@ -18,6 +19,19 @@ import org.jspecify.annotations.Nullable;
 public interface Snapshots {
   /// Takes a snapshot of the disk as it is now. Costs the same whatever the disk's size.
   SnapshotView create(DiskAddress disk, String name, SnapshotKindChoice kind);
+
+  /// Takes a snapshot with a description and an expiry time. They commit together: no crash leaves
+  /// the snapshot without them.
+  ///
+  /// @throws InvalidRequestException if the description is invalid, the time has passed, or the
+  ///   remark is marked as scheduled
+  default SnapshotView create(
+      DiskAddress disk, String name, SnapshotKindChoice kind, SnapshotRemark remark) {
+    if (!remark.equals(SnapshotRemark.NONE)) {
+      throw Unsupported.by(this, "create a snapshot with a remark");
+    }
+    return create(disk, name, kind);
+  }
 
   /// The tree of the disk, clones included.
   ///

@@ -33,11 +33,11 @@ public interface Varve extends AutoCloseable {
 
   /// Snapshots by the clock, and what is noted of snapshots.
   default Schedules schedules() {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "run schedules");
   }
 
   default Copies copies() {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "replicate disks");
   }
 
   /// Closes the catalog. Sessions that are still open stay usable; their figures are lost.

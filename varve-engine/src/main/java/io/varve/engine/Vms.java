@@ -3,6 +3,7 @@ package io.varve.engine;
 
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmLayerCount;
@@ -18,8 +19,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// VMs of this host that Varve can reach while they run. Only how to reach one is kept; what it has
-/// is asked each time. Every method may be called from any thread and throws [VarveException].
+/// The VMs whose disks are in pools. A VM's name, disks and schedule are stored in its pools; the
+/// way to reach it is stored in the home. A VM that was registered from another home is listed as
+/// unreachable until [#add] connects it. Every method may be called from any thread and throws
+/// [VarveException].
 public interface Vms {
   /// Makes a VM known, so that verbs on its disks need not wait until it is off.
   ///
@@ -27,8 +30,8 @@ public interface Vms {
   ///   `libvirt:DOMAIN`
   VmView add(String name, String address);
 
-  /// Forgets how to reach it. Neither the VM nor its disks notice. A verb that was cut short on the
-  /// VM is finished first.
+  /// Unregisters a VM in all homes, without changing it or its disks. A VM that has a schedule is
+  /// only disconnected from this home. An interrupted operation on the VM is completed first.
   ///
   /// @throws BusyException if that cannot be done now, or a verb on the VM is under way
   void remove(String name);
@@ -61,9 +64,25 @@ public interface Vms {
   default VmSnapshotOutcome snapshot(
       String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
     if (!excluded.isEmpty()) {
-      throw new UnsupportedOperationException("this implementation cannot exclude disks");
+      throw Unsupported.by(this, "exclude disks from a snapshot");
     }
     return snapshot(name, snapshot, spec);
+  }
+
+  /// Takes an atomic snapshot with a description and an expiry time, which commit with the snapshot
+  /// of each disk.
+  ///
+  /// @throws InvalidRequestException as [Snapshots#create] does for a remark
+  default VmSnapshotOutcome snapshot(
+      String name,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      SnapshotRemark remark) {
+    if (!remark.equals(SnapshotRemark.NONE)) {
+      throw Unsupported.by(this, "create a snapshot with a remark");
+    }
+    return snapshot(name, snapshot, spec, excluded);
   }
 
   /// Makes all disks of a VM what they were at a snapshot that each of them has: all, or none. Its

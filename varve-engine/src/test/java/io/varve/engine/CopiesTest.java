@@ -5,6 +5,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
@@ -424,10 +425,12 @@ class CopiesTest {
   void aSenderCannotDateASnapshotIntoTheFuture() throws Exception {
     snapshot("one");
     push(null, "one", Instant.parse("2099-01-01T00:00:00Z"));
-    assertThat(there.folder.resolve("varve-upkeep"))
-        .content()
-        .contains("at=2027-01-15T")
-        .doesNotContain("2099");
+    there.changeRows(tx ->
+        assertThat(RemarkRow.ROWS.in(tx, tx.pools().getFirst().id()).list())
+            .singleElement()
+            .extracting(row -> row.mark().taken())
+            .asString()
+            .startsWith("2027-01-15T"));
   }
 
   private void upkeepThere(String keep) {

@@ -5,6 +5,8 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
@@ -259,8 +261,10 @@ class ScheduleTest {
     schedule("a", "24h");
     live(Duration.ofHours(2));
     schedule("p", "1h");
-    Path file = bed.folder.resolve("varve-upkeep");
-    Files.writeString(file, Files.readString(file).replace("keep=24h", "keep=24q"));
+    bed.changeRows(tx -> {
+      DiskRow disk = tx.disksNamed("a").getFirst();
+      ScheduleRow.ROWS.in(tx, disk.pool()).put(new ScheduleRow(disk.id(), "keep=24q every=1h"));
+    });
     List<UpkeepEvent> events = new ArrayList<>();
 
     varve.schedules().run(null, false, events::add);
@@ -296,6 +300,43 @@ class ScheduleTest {
     assertThatThrownBy(() -> dying.schedules().run(null, false, _ -> {})).isInstanceOf(Died.class);
     live(Duration.ofHours(3));
     assertThat(names("a")).hasSize(1);
+  }
+
+  @Test
+  void aSecondHomeNeitherRepeatsNorMissesASnapshotWhereverTheFirstOneDies(@TempDir Path other) {
+    schedule("a", "48h");
+    try (TestBed second = new TestBed(other);
+        Varve there = Varve.open(second.config.withClock(() -> now).withZone(ZoneOffset.UTC))) {
+      there.pools().rescan(bed.folder);
+      boolean died = true;
+      for (int cut = 0; died; cut++, pass(Duration.ofHours(1))) {
+        bed.write("a", 0, ++written, 512);
+        AtomicInteger left = new AtomicInteger(cut);
+        Varve dying =
+            Varve.open(
+                bed.config
+                    .withClock(() -> now)
+                    .withZone(ZoneOffset.UTC)
+                    .withSteps((_, _) -> {
+                      if (left.getAndDecrement() == 0) {
+                        throw new Died();
+                      }
+                    }));
+        try {
+          dying.schedules().run(null, false, _ -> {});
+          died = false;
+          // Otherwise the second home would skip the disk as unchanged.
+          bed.write("a", 0, ++written, 512);
+        } catch (Died _) {
+          assertThat(left).hasValue(-1);
+        }
+
+        there.schedules().run(null, false, event -> assertThat(event.kind()).isEqualTo(Kind.TAKEN));
+
+        assertThat(names("a")).hasSize(cut + 1);
+        assertThat(there.schedules().list().getFirst().snapshots()).isEqualTo(cut + 1);
+      }
+    }
   }
 
   @Test

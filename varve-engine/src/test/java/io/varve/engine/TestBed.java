@@ -78,6 +78,23 @@ public final class TestBed implements AutoCloseable {
     return Varve.open(config.withSteps(steps));
   }
 
+  /// Another engine, whose warnings go to a list.
+  Varve warningTo(List<String> warnings) {
+    return Varve.open(config.withProgress(collecting(warnings)));
+  }
+
+  static ProgressListener collecting(List<String> warnings) {
+    return new ProgressListener() {
+      @Override
+      public void progress(String phase, long done, long total) {}
+
+      @Override
+      public void warning(String text) {
+        warnings.add(text);
+      }
+    };
+  }
+
   /// Runs something in another engine, which dies before a step: as in a crash, nothing cleans up.
   ///
   /// @param cut how many steps it takes before

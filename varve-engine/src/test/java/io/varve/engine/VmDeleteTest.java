@@ -6,6 +6,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import io.varve.engine.internal.journal.Args;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -164,7 +165,8 @@ class VmDeleteTest {
   void aNoteWithoutIdsIsRead() throws IOException {
     vm.close();
     Path note = bed.config.home().resolve("vms").resolve("shop");
-    Files.write(note, Files.readAllLines(note).stream().filter(l -> !l.startsWith("ids")).toList());
+    Files.writeString(
+        note, new Args().with("address", vm.address()).with("disks", "p/a p/b").encode());
 
     assertThat(bed.varve.vms().previewDelete("shop")).containsOnlyKeys(at("p/a"), at("p/b"));
   }

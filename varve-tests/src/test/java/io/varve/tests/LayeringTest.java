@@ -64,9 +64,10 @@ class LayeringTest {
       List.of(
           ".host",
           ".pool",
-          ".books",
-          ".notes",
+          ".row",
+          ".metadata",
           ".journal",
+          ".lifecycle",
           ".state",
           ".tree",
           ".attach",
@@ -82,6 +83,7 @@ class LayeringTest {
           ".diff",
           ".schedule",
           ".copies",
+          ".upgrade",
           ".service");
 
   private static final String[] JSON = {"tools.jackson..", "com.fasterxml.jackson.."};

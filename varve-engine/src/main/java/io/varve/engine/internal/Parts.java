@@ -6,6 +6,7 @@ import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.JournaledVerb;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.FlattenCut;
 import io.varve.engine.internal.merge.FlattenJob;
@@ -124,9 +125,7 @@ public record Parts(
   private static Parts of(
       Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
-    Runners runners =
-        new Runners(
-            new VmBook(context.config().home(), resolver::idOf), new OwnFiles(context), writers);
+    Runners runners = new Runners(new VmBook(context), new OwnFiles(context), writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, runners);
     JobRunner jobs =
@@ -198,7 +197,8 @@ public record Parts(
             runners,
             reaper,
             (server, disk, name) ->
-                parts.takeLive.takeOne(server, LiveDisk.of(context, server, disk), name, true));
+                parts.takeLive.takeOne(
+                    server, LiveDisk.of(context, server, disk), name, true, PendingRemark.NONE));
     jobs.register(new MergeJob(context, commit, reaper, sessions, served));
     jobs.register(parts.flatten);
     jobs.register(reclaim);

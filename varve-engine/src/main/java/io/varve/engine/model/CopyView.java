@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 /// @param following upkeep updates it on every run
 /// @param omitted names of the snapshots that the replica lacks and will not get, because they are
 ///   not on the disk's current branch
+/// @param followedElsewhere another home follows it and this one does not, as after a pool has
+///   moved. `varve disk send DISK TO --follow` connects it here
 public record CopyView(
     String disk,
     String to,
@@ -25,7 +27,20 @@ public record CopyView(
     int behind,
     @Nullable String problem,
     boolean following,
-    List<String> omitted) {
+    List<String> omitted,
+    boolean followedElsewhere) {
+  public CopyView(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean following,
+      List<String> omitted) {
+    this(disk, to, base, last, behind, problem, following, omitted, false);
+  }
+
   public CopyView(
       String disk,
       String to,

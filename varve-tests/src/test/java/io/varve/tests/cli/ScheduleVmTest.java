@@ -7,10 +7,10 @@ import io.varve.tests.vm.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
-import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -155,27 +155,22 @@ class ScheduleVmTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aDamagedVmRecordStopsOnlyThatVmAndLosesNoHistory(boolean fromEarlierVersion)
-      throws IOException {
+  @ValueSource(ints = {0, 64})
+  void aDamagedVmRecordStopsOnlyThatVmAndLosesNoHistory(int zeros) throws IOException {
     threeHoursOfHistory();
-    if (fromEarlierVersion) {
-      Path notes = folder.resolve("main/varve-upkeep");
-      Files.writeString(notes, Files.readString(notes).replace(" vm=shop", ""));
-    }
-    Files.write(folder.resolve("home/vms/shop"), new byte[fromEarlierVersion ? 0 : 64]);
+    Files.write(folder.resolve("home/vms/shop"), new byte[zeros]);
     varve.ok("disk", "write", "other", "0", "--pattern", "1", "--length", "4K");
 
     Cli.Result upkeep = varve.run("upkeep", "--json");
 
     assertThat(upkeep.code()).isEqualTo(1);
     assertThat(upkeep.json().at("/ok").asBoolean()).isFalse();
-    assertThat(upkeep.json().at("/events/0/cure").asString())
-        .contains("varve vm remove shop", "varve schedule remove vm:shop");
+    assertThat(upkeep.json().at("/events/0/cure").asString()).contains("varve vm add shop");
     assertThat(found()).contains("main/other@auto-2026-12-21-1305");
     vm.end();
     varve.ok("vm", "remove", "shop");
-    assertThat(varve.run("upkeep").out()).contains("! VM shop: no snapshot");
+    assertThat(varve.run("upkeep").out())
+        .contains("! VM shop: no snapshot", "varve schedule remove vm:shop");
     varve.ok("schedule", "remove", "vm:shop");
     hour();
     assertThat(found())
@@ -193,15 +188,17 @@ class ScheduleVmTest {
   }
 
   @Test
-  void damagedVmSchedulesStopNoPool() throws IOException {
+  void anUnreadableVmScheduleStopsNoPool() throws IOException {
     threeHoursOfHistory();
-    Files.writeString(folder.resolve("home/upkeep/" + new UUID(0, 0)), "");
+    Files.writeString(
+        folder.resolve("home/vms/shop"), "schedule=junk\n", StandardOpenOption.APPEND);
     varve.ok("disk", "write", "other", "0", "--pattern", "1", "--length", "4K");
 
     Cli.Result upkeep = varve.run("upkeep");
 
     assertThat(upkeep.code()).isEqualTo(1);
-    assertThat(upkeep.out()).contains("! VM schedules", "main/other: took", "1 job");
+    assertThat(upkeep.out())
+        .contains("! VM shop: its schedule cannot be read", "main/other: took", "1 job");
     assertThat(count("root")).isEqualTo(4);
   }
 

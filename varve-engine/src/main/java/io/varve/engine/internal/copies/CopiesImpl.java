@@ -10,7 +10,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
@@ -100,33 +100,33 @@ public final class CopiesImpl implements Copies {
   private void addViews(PoolSite site, List<Followed> followed, List<CopyView> views)
       throws IOException {
     site.requirePresent();
-    for (Note note : book.all(site)) {
-      DiskRow disk = book.disk(note);
+    for (ReplicationRow row : book.all(site)) {
+      DiskRow disk = parts.context().read(tx -> tx.disk(row.disk())).orElse(null);
       if (disk != null) {
-        views.add(view(new Resolver.Found(site, disk), note, followed));
+        views.add(view(new Resolver.Found(site, disk), row, followed));
       }
     }
   }
 
-  private CopyView view(Resolver.Found found, Note note, List<Followed> followed)
-      throws IOException {
+  private CopyView view(Resolver.Found found, ReplicationRow row, List<Followed> followed) {
     String disk = found.address();
     History history = History.of(services, DiskAddress.parseDisk(disk));
-    SnapshotView base = history.find(Note.uuid(note.text("base")));
+    SnapshotView base = history.find(row.base());
     List<SnapshotView> missing = new ArrayList<>(history.currentBranch());
     missing.removeAll(new HashSet<>(history.upTo(base)));
     // After a revert the receiver may have every snapshot while the replica is on another one.
-    boolean current = base != null && base.equals(history.current()) && !note.flag("pending");
-    String problem = note.text("problem");
+    boolean current = base != null && base.equals(history.current()) && !row.position().pending();
+    boolean following = isFollowed(followed, disk, row.destination());
     return new CopyView(
         disk,
-        note.text("to"),
+        row.destination(),
         base == null ? null : base.name(),
-        note.time("last"),
+        row.position().time(),
         current ? 0 : Math.max(1, missing.size()),
-        problem.isEmpty() ? null : problem,
-        isFollowed(followed, disk, note.text("to")),
-        book.omitted(found, history, CopyBook.received(note, history)));
+        row.problem().isEmpty() ? null : row.problem(),
+        following,
+        book.omitted(found, history, CopyBook.received(row, history)),
+        row.followed() && !following);
   }
 
   private static boolean isFollowed(List<Followed> followed, String disk, String to) {

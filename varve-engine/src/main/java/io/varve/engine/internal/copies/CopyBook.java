@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.copies;
 
-import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.Names;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -20,63 +21,48 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The sender's records of its replicas, in the notes of the source's pool.
-///
-/// | kind | id | values |
-/// |---|---|---|
-/// | `copy` | disk id and destination | `disk`, `to`, `name` of the replica, `base`: the snapshot
-///   sent last, `pending` while the replica is not on it, `others`: the replicated snapshots that
-///   are not its ancestors, `last`, `problem` |
-/// | `snapshot` | snapshot id | `copy` if it was taken for replication; `disk`, `name` |
+/// Reads and writes the sender's [ReplicationRow]s, and the marks of the snapshots that it sends.
 final class CopyBook {
-  private static final String COPY = NotesFile.COPY;
-  private static final String SNAPSHOT = "snapshot";
-
   private final Context context;
 
   CopyBook(Context context) {
     this.context = context;
   }
 
-  private NotesFile notes(Resolver.Found disk) {
-    return new NotesFile(context, disk.site());
+  /// The rows of a pool, without those of deleted disks.
+  List<ReplicationRow> all(PoolSite site) {
+    return context.read(tx -> ReplicationRow.ofPool(tx, site.row().id()));
   }
 
-  private static String id(Resolver.Found disk, String to) {
-    return disk.disk().id() + " " + to;
+  private Optional<ReplicationRow> find(Resolver.Found disk, String to) {
+    return context.read(tx -> table(tx, disk).get(ReplicationRow.key(disk.disk().id(), to)));
   }
 
-  /// The records of a pool, without those of deleted disks.
-  List<Note> all(PoolSite site) throws IOException {
-    return new NotesFile(context, site)
-        .read().all(COPY).stream().filter(note -> disk(note) != null).toList();
+  private static RowTable<ReplicationRow> table(CatalogTx tx, Resolver.Found disk) {
+    return ReplicationRow.ROWS.in(tx, disk.disk().pool());
   }
 
-  @Nullable DiskRow disk(Note record) {
-    UUID id = Note.uuid(record.text("disk"));
-    return id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
+  boolean exists(Resolver.Found disk, String to) {
+    return find(disk, to).isPresent();
   }
 
-  boolean exists(Resolver.Found disk, String to) throws IOException {
-    return notes(disk).read().find(COPY, id(disk, to)).isPresent();
-  }
-
-  @Nullable UUID base(Resolver.Found disk, String to) throws IOException {
-    return Note.uuid(notes(disk).read().get(COPY, id(disk, to)).text("base"));
+  @Nullable UUID base(Resolver.Found disk, String to) {
+    return find(disk, to).map(ReplicationRow::base).orElse(null);
   }
 
   /// The name under which the disk was last sent; null if it is not known.
   @Nullable String replicaName(Resolver.Found disk, String to) throws IOException {
-    String name = notes(disk).read().get(COPY, id(disk, to)).text("name");
-    if (!name.isEmpty()) {
+    String name = find(disk, to).map(ReplicationRow::name).orElse("");
+    if (Names.isValid(name)) {
       return name;
     }
+
     // Older versions recorded no name, but a frozen layer keeps the name that its disk had.
     UUID base = base(disk, to);
     for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
@@ -101,111 +87,92 @@ final class CopyBook {
       UUID base,
       List<UUID> others,
       boolean current,
-      @Nullable String problem)
-      throws IOException {
-    Instant now = Instant.ofEpochMilli(context.now());
-    String ids = others.stream().map(UUID::toString).collect(Collectors.joining(","));
+      @Nullable String problem) {
+    ReplicationRow.Position position =
+        new ReplicationRow.Position(base, !current, others, Instant.ofEpochMilli(context.now()));
     change(
         disk,
         to,
         true,
-        note ->
-            note.with("name", name)
-                .with("base", base)
-                .with("others", ids.isEmpty() ? null : ids)
-                .with("pending", current ? null : "yes")
-                .with("last", now)
-                .with("problem", problem));
+        row ->
+            row.withName(name).withPosition(position).withProblem(problem == null ? "" : problem));
   }
 
-  /// The snapshots that a record shows the receiver to have.
-  static Set<UUID> received(Note record, History history) {
-    Set<UUID> ids = new HashSet<>();
-    history.upTo(history.find(Note.uuid(record.text("base")))).forEach(view -> ids.add(view.id()));
-    String others = record.text("others");
-    history.all().stream()
-        .map(SnapshotView::id)
-        .filter(id -> others.contains(id.toString()))
-        .forEach(ids::add);
+  /// The snapshots that the receiver is known to have.
+  static Set<UUID> received(ReplicationRow row, History history) {
+    Set<UUID> ids = new HashSet<>(row.position().others());
+    history.upTo(history.find(row.base())).forEach(view -> ids.add(view.id()));
     return ids;
   }
 
   /// The names of the snapshots on other branches than the current one that the receiver lacks.
   /// Those that were taken only to be replicated do not count.
-  List<String> omitted(Resolver.Found disk, History history, Set<UUID> received)
-      throws IOException {
+  List<String> omitted(Resolver.Found disk, History history, Set<UUID> received) {
     List<SnapshotView> omitted = new ArrayList<>(history.besides(history.current()));
     omitted.removeIf(view -> received.contains(view.id()));
-    if (!omitted.isEmpty()) {
-      omitted.removeAll(temporary(disk, omitted));
-    }
+    omitted.removeAll(temporary(disk, omitted));
     return omitted.stream().map(SnapshotView::name).toList();
   }
 
-  void renamed(Resolver.Found disk, String to, String name) throws IOException {
-    change(disk, to, false, note -> note.with("name", name));
+  void renamed(Resolver.Found disk, String to, String name) {
+    change(disk, to, false, row -> row.withName(name));
   }
 
   /// @param followed record it even if the disk was never sent to this destination
-  void failed(Resolver.Found disk, String to, String why, boolean followed) throws IOException {
-    change(disk, to, followed, note -> note.with("problem", why));
+  void failed(Resolver.Found disk, String to, String why, boolean followed) {
+    change(
+        disk, to, followed, row -> row.withProblem(why).withFollowed(followed || row.followed()));
   }
 
-  private void change(Resolver.Found disk, String to, boolean create, UnaryOperator<Note> change)
-      throws IOException {
-    notes(disk)
-        .change(notes -> {
-          if (create || notes.find(COPY, id(disk, to)).isPresent()) {
-            Note note = notes.get(COPY, id(disk, to));
-            notes.put(change.apply(note.with("disk", disk.disk().id()).with("to", to)));
-          }
-          return true;
-        });
+  void setFollowed(Resolver.Found disk, String to, boolean followed) {
+    change(disk, to, false, row -> row.withFollowed(followed));
   }
 
-  void forget(Resolver.Found disk, String to) throws IOException {
-    notes(disk).change(notes -> notes.remove(COPY, id(disk, to)));
+  private void change(
+      Resolver.Found disk, String to, boolean create, UnaryOperator<ReplicationRow> change) {
+    UUID id = disk.disk().id();
+    context.write(tx -> {
+      Optional<ReplicationRow> stored = table(tx, disk).get(ReplicationRow.key(id, to));
+      if (create || stored.isPresent()) {
+        table(tx, disk).put(change.apply(stored.orElse(ReplicationRow.empty(id, to))));
+      }
+    });
   }
 
-  /// Records that a snapshot was taken only to be replicated.
-  void markTemporary(Resolver.Found disk, SnapshotView snapshot) throws IOException {
-    notes(disk)
-        .change(notes -> {
-          notes.put(
-              Note.of(SNAPSHOT, snapshot.id())
-                  .with("copy", "yes")
-                  .with("disk", disk.disk().id())
-                  .with("name", snapshot.name()));
-          return true;
-        });
+  void forget(Resolver.Found disk, String to) {
+    context.write(tx -> table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to)));
   }
 
   /// Those of `snapshots` that were taken only to be replicated.
-  List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots)
-      throws IOException {
-    Notes notes = notes(disk).read();
-    return snapshots.stream().filter(view -> hasFlag(notes, view, "copy")).toList();
+  List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots) {
+    return context.read(tx ->
+        snapshots.stream()
+            .filter(
+                view -> remark(tx, disk, view).isFrom(RemarkRow.Origin.REPLICATION, view.name()))
+            .toList());
   }
 
-  boolean isScheduled(Resolver.Found disk, SnapshotView snapshot) throws IOException {
-    return hasFlag(notes(disk).read(), snapshot, "scheduled");
+  boolean isScheduled(Resolver.Found disk, SnapshotView snapshot) {
+    return context
+        .read(tx -> remark(tx, disk, snapshot))
+        .isFrom(RemarkRow.Origin.SCHEDULE, snapshot.name());
   }
 
   /// When a snapshot was taken. For a received one, `created` is the time of its arrival.
-  Instant taken(Resolver.Found disk, SnapshotView snapshot) throws IOException {
-    Instant recorded = notes(disk).read().get(SNAPSHOT, snapshot.id()).time("at");
+  Instant taken(Resolver.Found disk, SnapshotView snapshot) {
+    Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();
     return recorded == null ? snapshot.created() : recorded;
   }
 
   /// True for a snapshot that no user took.
-  boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) throws IOException {
-    Notes notes = notes(disk).read();
-    return hasFlag(notes, snapshot, "copy") || hasFlag(notes, snapshot, "scheduled");
+  boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
+    return isScheduled(disk, snapshot) || !temporary(disk, List.of(snapshot)).isEmpty();
   }
 
-  /// A snapshot that a user has renamed belongs to that user.
-  private static boolean hasFlag(Notes notes, SnapshotView snapshot, String flag) {
-    Note note = notes.get(SNAPSHOT, snapshot.id());
-    return note.flag(flag) && note.text("name").equals(snapshot.name());
+  private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, SnapshotView snapshot) {
+    return RemarkRow.ROWS
+        .in(tx, disk.disk().pool())
+        .get(snapshot.id())
+        .orElse(RemarkRow.empty(snapshot.id(), disk.disk().id()));
   }
 }

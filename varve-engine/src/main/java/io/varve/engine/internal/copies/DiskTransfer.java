@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -64,7 +65,7 @@ final class DiskTransfer {
     this.book = new CopyBook(parts.context());
     this.sender = sender;
     this.disk = disk;
-    this.source = SourceId.of(disk);
+    this.source = SourceId.of(disk.disk());
     this.name = name;
     this.to = to;
   }

@@ -11,9 +11,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
-import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -23,48 +20,44 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/// The pools, disks and VMs that upkeep replicates. They are recorded in the home and never in a
-/// pool, because a record names a host to connect to.
-///
-/// | kind | id | values |
-/// |---|---|---|
-/// | `follow` | subject and destination | `disk`: the id of a followed disk, which survives a rename |
+/// The pools, disks and VMs that this home's upkeep replicates. The destinations are stored in
+/// [FollowFiles]; a pool records only that a replica is followed.
 final class Follows {
-  private static final String FOLLOW = "follow";
-
   private final Context context;
   private final EngineServices services;
   private final Schedules schedules;
+  private final FollowFiles files;
 
   Follows(Context context, EngineServices services, Schedules schedules) {
     this.context = context;
     this.services = services;
     this.schedules = schedules;
+    this.files = new FollowFiles(context.config().home());
   }
 
   private static String name(ScheduleSubject subject) {
     return subject.kind().name().toLowerCase(Locale.ROOT) + ":" + subject.name();
   }
 
-  private static String destination(Note note) {
-    return note.id().substring(note.id().indexOf(' ') + 1);
-  }
-
   /// The subject by its current name. If a followed disk was deleted, its name is followed.
-  private String subject(Note note) {
-    UUID id = Note.uuid(note.text("disk"));
+  private String subject(FollowFiles.Follow follow) {
+    UUID id = follow.disk();
     DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
     PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
     return disk == null || pool == null
-        ? note.id().substring(0, Math.max(0, note.id().indexOf(' ')))
+        ? follow.subject()
         : "disk:" + pool.name() + "/" + disk.name();
   }
 
@@ -72,26 +65,21 @@ final class Follows {
   boolean add(String what, String to) throws IOException {
     ScheduleSubject subject = schedules.subject(what);
     UUID disk =
-        subject.kind() == ScheduleSubject.Kind.DISK
-            ? new Resolver(context).disk(DiskAddress.parseDisk(subject.name())).disk().id()
-            : null;
-    return NotesFile.ofHome(context)
-        .change(notes -> {
-          List<Note> same = matching(notes, to, name(subject)::equals);
-          String id = name(subject) + " " + to;
-          Note wanted = Note.of(FOLLOW, id).with("disk", disk);
-          if (same.equals(List.of(wanted))) {
-            return false;
-          }
-          same.forEach(note -> notes.remove(FOLLOW, note.id()));
-          // A followed disk that had this name before keeps its record, under its current name.
-          notes
-              .find(FOLLOW, id)
-              .ifPresent(renamed ->
-                  notes.put(new Note(FOLLOW, subject(renamed) + " " + to, renamed.values())));
-          notes.put(wanted);
-          return same.isEmpty();
-        });
+        subject.kind() == ScheduleSubject.Kind.DISK ? resolve(subject.name()).disk().id() : null;
+    FollowFiles.Follow wanted = new FollowFiles.Follow(name(subject), to, disk);
+    List<FollowFiles.Follow> same = matching(to, name(subject)::equals);
+    if (same.equals(List.of(wanted))) {
+      return false;
+    }
+
+    files.put(wanted);
+    for (FollowFiles.Follow older : same) {
+      if (!Objects.equals(older.disk(), disk)) {
+        files.delete(older);
+      }
+    }
+    publish(knownDisks(name(subject)).stream().map(this::resolve).toList(), to, false);
+    return same.isEmpty();
   }
 
   /// @param what may no longer exist
@@ -108,31 +96,66 @@ final class Follows {
   }
 
   private boolean remove(String to, Predicate<String> subject) throws IOException {
-    return NotesFile.ofHome(context)
-        .change(notes -> {
-          List<Note> same = matching(notes, to, subject);
-          same.forEach(note -> notes.remove(FOLLOW, note.id()));
-          return !same.isEmpty();
-        });
+    List<FollowFiles.Follow> same = matching(to, subject);
+    for (FollowFiles.Follow follow : same) {
+      files.delete(follow);
+      publish(knownDisks(subject(follow)).stream().map(this::resolve).toList(), to, true);
+    }
+    return !same.isEmpty();
   }
 
-  private List<Note> matching(Notes notes, String to, Predicate<String> subject) {
-    return notes.all(FOLLOW).stream()
-        .filter(note -> destination(note).equals(to) && subject.test(subject(note)))
+  /// Records in the pool which of these disks this home follows to a destination.
+  ///
+  /// @param clear also record which it does not follow
+  void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
+    Set<String> followed = new HashSet<>();
+    matching(to, _ -> true).forEach(follow -> followed.addAll(knownDisks(subject(follow))));
+    for (Resolver.Found disk : disks) {
+      if (clear || followed.contains(disk.address())) {
+        new CopyBook(context).setFollowed(disk, to, followed.contains(disk.address()));
+      }
+    }
+  }
+
+  private Resolver.Found resolve(String address) {
+    return new Resolver(context).disk(DiskAddress.parseDisk(address));
+  }
+
+  private List<FollowFiles.Follow> matching(String to, Predicate<String> subject)
+      throws IOException {
+    // Damaged files are reported by all().
+    return files.all(_ -> {}).stream()
+        .filter(follow -> follow.destination().equals(to) && subject.test(subject(follow)))
         .toList();
   }
 
   List<Copies.Followed> all() throws IOException {
     List<Copies.Followed> all = new ArrayList<>();
-    for (Note note : NotesFile.ofHome(context).read().all(FOLLOW)) {
-      String what = subject(note);
-      try {
-        all.add(new Copies.Followed(what, destination(note), disks(what)));
-      } catch (VarveException e) {
-        all.add(new Copies.Followed(what, destination(note), List.of(), e.reason()));
-      }
+    Consumer<Path> damaged =
+        file ->
+            all.add(
+                new Copies.Followed(
+                    file.toString(),
+                    "an unknown destination",
+                    List.of(),
+                    "this file is damaged; delete it, and repeat its varve disk send --follow"));
+    for (FollowFiles.Follow follow : files.all(damaged)) {
+      all.add(view(subject(follow), follow.destination()));
     }
     return all;
+  }
+
+  private Copies.Followed view(String what, String to) {
+    try {
+      return new Copies.Followed(what, to, disks(what));
+    } catch (VarveException e) {
+      return new Copies.Followed(what, to, List.of(), e.reason());
+    }
+  }
+
+  /// Empty for a subject whose problem [#all] reports.
+  private List<String> knownDisks(String what) {
+    return view(what, "").disks();
   }
 
   /// The addresses of a subject's disks.

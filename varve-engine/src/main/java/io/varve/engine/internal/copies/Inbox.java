@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.copies;
 
-import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
@@ -38,7 +37,7 @@ final class Inbox {
   Inbox(Context context, PoolSite site) {
     this.context = context;
     this.site = site;
-    this.folder = site.root().resolve(NotesFile.RECEIVING);
+    this.folder = site.root().resolve(PoolSite.RECEIVING);
   }
 
   /// @param base null for a whole disk

@@ -8,21 +8,22 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.diff.ApplyStream;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.lifecycle.SourceId;
+import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.ApplySpec;
-import io.varve.engine.model.SnapshotView;
 import io.varve.image.diff.DiffHeader;
 import io.varve.image.diff.DiffReader;
 import io.varve.image.diff.DiffStreamException;
@@ -268,22 +269,16 @@ final class Receiver {
         ApplySpec.USUAL
             .withStay(true)
             .withSnapshot(replica == null ? name : replica.freeName(name));
+    PendingRemark remark =
+        PendingRemark.received(take.sender, take.scheduled ? time(take, replica) : null);
     ApplyOutcome outcome;
     try (InputStream in = read(take)) {
-      outcome = new ApplyStream(parts, take.target, spec, branchPoint).run(in);
+      outcome = new ApplyStream(parts, take.target, spec, branchPoint, remark).run(in);
     }
-    // A snapshot that was here before may belong to a user.
-    if (!outcome.already()) {
-      Resolver.Found disk = parts.resolver().disk(take.target);
-      Replica.record(context, disk, take.sender, null);
-      if (take.scheduled) {
-        markScheduled(disk, outcome, take.time);
-      }
-      if (take.sender == null) {
-        // An older sender has no `head` request.
-        Replica now = Replica.require(parts, take.target, null);
-        now.moveTo(now.snapshot(take.snapshot), null);
-      }
+    if (!outcome.already() && take.sender == null) {
+      // An older sender has no `head` request.
+      Replica now = Replica.require(parts, take.target, null);
+      now.moveTo(now.snapshot(take.snapshot), null);
     }
     return outcome;
   }
@@ -312,36 +307,25 @@ final class Receiver {
     Replica replica = Replica.require(parts, original, take.sender);
     SnapshotRow row = replica.snapshot(base);
     services.clones().fast(replica.addressOf(row), take.target.disk());
-    Replica.record(context, parts.resolver().disk(take.target), take.sender, null);
-  }
-
-  /// Lets this pool's retention delete a snapshot that was taken automatically at the source.
-  private void markScheduled(Resolver.Found disk, ApplyOutcome outcome, String taken)
-      throws IOException {
-    SnapshotView view = services.snapshots().show(DiskAddress.parseSnapshot(outcome.snapshot()));
-    new NotesFile(context, site)
-        .change(notes -> {
-          notes.put(
-              Note.of("snapshot", view.id())
-                  .with("scheduled", "yes")
-                  .with("disk", disk.disk().id())
-                  .with("name", view.name())
-                  .with("at", time(notes, disk.disk().id(), taken)));
-          return true;
-        });
+    DiskRow clone = parts.resolver().disk(take.target).disk();
+    context.write(tx -> ReplicaRow.update(tx, clone, take.sender, null));
   }
 
   /// The sender's time of a snapshot, limited to the range from the replica's newest scheduled
   /// snapshot to now. Otherwise a sender could fill the retention periods and displace history.
-  private Instant time(Notes notes, UUID disk, String claimed) {
+  private Instant time(Take take, @Nullable Replica replica) {
     Instant now = Instant.ofEpochMilli(context.now());
-    Instant time = Note.of("at", "").with("at", claimed).time("at");
+    Instant time = StoredValues.instant(take.time);
     if (time == null || time.isAfter(now) || time.isBefore(Instant.EPOCH)) {
       return now;
     }
-    for (Note note : notes.all("snapshot")) {
-      boolean same = note.flag("scheduled") && note.text("disk").equals(disk.toString());
-      Instant other = same ? note.time("at") : null;
+    if (replica == null) {
+      return time;
+    }
+
+    UUID disk = parts.resolver().disk(take.target).disk().id();
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list())) {
+      Instant other = row.disk().equals(disk) ? row.mark().taken() : null;
       // A time in the future was recorded while a clock was wrong.
       if (other != null && other.isAfter(time) && !other.isAfter(now)) {
         time = other;
@@ -370,7 +354,7 @@ final class Receiver {
   }
 
   private static UUID id(List<String> line, int at) {
-    UUID id = Note.uuid(word(line, at));
+    UUID id = StoredValues.uuid(word(line, at));
     if (id == null) {
       throw Wire.unexpected(String.join(" ", line));
     }

@@ -10,8 +10,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.diff.CopyOfSnapshot;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.DiskChanges;
@@ -27,16 +27,10 @@ import org.jspecify.annotations.Nullable;
 
 /// A disk on the receiver that a sender may update.
 ///
-/// A disk is a replica if the pool's notes record it as one, or if it has a received snapshot of
-/// its own, as replicas of older versions and disks seeded with `disk apply` do. A sender sees only
-/// received snapshots, by their ids at the source.
-///
-/// | kind | id | values |
-/// |---|---|---|
-/// | `replica` | disk id | `source`: the [SourceId], if the sender gave one; `base`: the snapshot
-///   that the replica was moved to last, which retention keeps |
+/// A disk is a replica if it has a [ReplicaRow], or a received snapshot of its own, as replicas of
+/// older versions and disks seeded with `disk apply` do. A sender sees only received snapshots, by
+/// their ids at the source.
 final class Replica {
-  private static final String KIND = NotesFile.REPLICA;
 
   private final Parts parts;
   private final Resolver.Found found;
@@ -87,12 +81,11 @@ final class Replica {
         received.putLast(origin, row);
       }
     }
-    Note note = new NotesFile(context, found.site()).read().find(KIND, id).orElse(null);
-    if (note == null && received.values().stream().noneMatch(row -> row.disk().equals(id))) {
+    ReplicaRow stored = context.read(tx -> ReplicaRow.of(tx, found.disk())).orElse(null);
+    if (stored == null && received.values().stream().noneMatch(row -> row.disk().equals(id))) {
       throw foreign(found, "is not a replica");
     }
-    String source = note == null ? "" : note.text("source");
-    SourceId recorded = source.isEmpty() ? null : SourceId.parse(source);
+    SourceId recorded = stored == null ? null : stored.source();
     if (recorded != null && sender != null && !recorded.isSameSender(sender)) {
       throw foreign(found, "is the replica of a disk in another pool");
     }
@@ -150,7 +143,7 @@ final class Replica {
   String freeName(String wanted) {
     String name = wanted;
     for (int i = 2; isTaken(name); i++) {
-      name = withSuffix(wanted, "-" + i);
+      name = Names.withSuffix(wanted, "-" + i);
     }
     return name;
   }
@@ -159,20 +152,11 @@ final class Replica {
     return parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
-  /// Appends a suffix to a valid name, which is shortened if necessary.
-  static String withSuffix(String name, String suffix) {
-    String stem = name;
-    while (!Names.isValid(stem + suffix) && stem.length() > 1) {
-      stem = stem.substring(0, stem.length() - 1);
-    }
-    return stem + suffix;
-  }
-
   /// Moves the replica to a received snapshot, on whichever branch that is.
   ///
   /// @return false if the replica has local changes; it stays as it is then
   boolean moveTo(SnapshotRow target, @Nullable SourceId sender) throws IOException {
-    record(parts.context(), found, sender, target.id());
+    parts.context().write(tx -> ReplicaRow.update(tx, found.disk(), sender, target.id()));
     return parts
         .verbs()
         .onDisk(
@@ -222,18 +206,5 @@ final class Replica {
       }
     }
     return null;
-  }
-
-  /// Records a disk as a replica. Null arguments keep what is recorded.
-  static void record(
-      Context context, Resolver.Found disk, @Nullable SourceId source, @Nullable UUID base)
-      throws IOException {
-    new NotesFile(context, disk.site())
-        .change(notes -> {
-          Note note = notes.get(KIND, disk.disk().id());
-          note = source == null ? note : note.with("source", source);
-          notes.put(base == null ? note : note.with("base", base));
-          return true;
-        });
   }
 }

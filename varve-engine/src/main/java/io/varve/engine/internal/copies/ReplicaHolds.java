@@ -6,7 +6,7 @@ import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.doctor.Holds;
-import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import java.io.IOException;
@@ -29,7 +29,7 @@ public final class ReplicaHolds {
         .onDisk(
             disk,
             found -> {
-              List<Note> records = records(parts, found);
+              List<ReplicationRow> records = records(parts, found);
               // A promotion moves snapshots to another disk of the family.
               List<SnapshotRow> rows =
                   parts.context().read(tx -> tx.snapshotsOfFamily(found.disk().family()));
@@ -64,16 +64,16 @@ public final class ReplicaHolds {
     label(parts, found, row, byUser ? holder(records(parts, found), row) : null);
   }
 
-  private static List<Note> records(Parts parts, Resolver.Found found) throws IOException {
+  private static List<ReplicationRow> records(Parts parts, Resolver.Found found) {
     return new CopyBook(parts.context()).all(found.site());
   }
 
   /// Null if no replica needs the snapshot, or if it is a compute snapshot, which has no hold.
-  private static @Nullable String holder(List<Note> records, SnapshotRow row) {
+  private static @Nullable String holder(List<ReplicationRow> records, SnapshotRow row) {
     List<String> places =
         records.stream()
-            .filter(note -> note.text("base").equals(row.id().toString()))
-            .map(note -> note.text("to"))
+            .filter(replica -> row.id().equals(replica.base()))
+            .map(ReplicationRow::destination)
             .toList();
     if (places.isEmpty() || row.kind() != SnapshotKind.STORAGE) {
       return null;

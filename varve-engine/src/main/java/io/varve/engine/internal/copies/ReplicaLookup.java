@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.copies;
 
+import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
@@ -33,7 +35,7 @@ final class ReplicaLookup {
     this.book = new CopyBook(context);
     this.sender = sender;
     this.disk = disk;
-    this.source = SourceId.of(disk);
+    this.source = SourceId.of(disk.disk());
     this.to = to;
     this.warnings = warnings;
   }
@@ -116,7 +118,7 @@ final class ReplicaLookup {
     }
     String free = owner == null ? null : owner.disk().name();
     if (free == null || !isFree(free)) {
-      free = Replica.withSuffix(name, "-" + other.toString().substring(0, 8));
+      free = Names.withSuffix(name, "-" + other.toString().substring(0, 8));
     }
     sender.rename(name, free, new SourceId(source.pool(), other));
     if (owner != null) {

@@ -101,6 +101,15 @@ final class ReplicationRun implements Copies.Run {
     for (Batch batch : batches) {
       new GroupTransfer(sender, batch, as, to).run(listener);
     }
+
+    List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
+    try {
+      new Follows(parts.context(), services, schedules).publish(sent, to, false);
+    } catch (IOException | VarveException e) {
+      parts
+          .context()
+          .warn("other homes do not see that the replicas at " + to + " are followed", e);
+    }
   }
 
   /// @throws VarveException if the disk was not replicated

@@ -10,7 +10,8 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.notes.Note;
+import io.varve.engine.internal.lifecycle.SourceId;
+import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.DiffSpec;
@@ -120,7 +121,7 @@ final class Sender implements Copies.Connection {
         case "copy" ->
             snapshots.put(Wire.second(line, UUID::fromString), Wire.plain(line.getLast()));
         case "end" -> {
-          UUID recorded = line.size() > 2 ? Note.uuid(line.get(2)) : null;
+          UUID recorded = line.size() > 2 ? StoredValues.uuid(line.get(2)) : null;
           return new Listing(line.contains("old"), snapshots, recorded);
         }
         default -> throw Wire.unexpected(String.join(" ", line));

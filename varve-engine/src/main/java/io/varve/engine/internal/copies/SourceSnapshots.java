@@ -5,6 +5,8 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,6 +25,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -161,11 +164,13 @@ final class SourceSnapshots {
         AutomaticNames.free(NAME.format(now.atZone(context.config().zone())), names::contains);
     Map<String, SnapshotView> taken = new LinkedHashMap<>();
     List<String> warnings = new ArrayList<>();
+    PendingRemark remark = PendingRemark.forReplication();
     VarveException vmFailure = null;
     String vm = group.atomicVm();
     if (vm != null) {
       try {
-        VmSnapshotOutcome outcome = services.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN);
+        VmSnapshotOutcome outcome =
+            services.vmSnapshotter().take(vm, name, VmSnapshotSpec.PLAIN, Set.of(), remark);
         outcome.disks().forEach(view -> taken.put(view.disk(), view));
         warnings.addAll(outcome.troubles());
       } catch (VarveException e) {
@@ -177,16 +182,14 @@ final class SourceSnapshots {
         warnings.add("the disks were snapshotted at rest, without the VM: " + e.reason());
       }
     }
-    for (Resolver.Found disk : group.all()) {
-      SnapshotView view = taken.get(disk.address());
-      if (view == null && group.disks().contains(disk)) {
-        // Also a disk that the VM only reads, which its snapshot leaves out.
-        view = services.snapshots().create(address(disk), name, SnapshotKindChoice.AUTO);
-        taken.put(disk.address(), view);
-      }
-      if (view != null) {
-        book.markTemporary(disk, view);
-      }
+    for (Resolver.Found disk : group.disks()) {
+      // Also a disk that the VM only reads, which its snapshot leaves out.
+      taken.computeIfAbsent(
+          disk.address(),
+          _ ->
+              services
+                  .diskSnapshotter()
+                  .take(address(disk), name, SnapshotKindChoice.AUTO, remark));
     }
     if (vmFailure != null && !isUnchanged()) {
       throw vmFailure;
@@ -212,10 +215,13 @@ final class SourceSnapshots {
     Set<String> needed = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
       List<SnapshotView> views = book.temporary(disk, services.snapshots().list(address(disk)));
-      Set<String> bases =
-          book.all(disk.site()).stream().map(note -> note.text("base")).collect(Collectors.toSet());
+      Set<UUID> bases =
+          book.all(disk.site()).stream()
+              .map(ReplicationRow::base)
+              .filter(Objects::nonNull)
+              .collect(Collectors.toSet());
       for (SnapshotView view : views) {
-        if (bases.contains(view.id().toString())
+        if (bases.contains(view.id())
             || !view.clones().isEmpty()
             || context.read(tx -> tx.hold(view.id())).isPresent()) {
           needed.add(view.name());

@@ -6,6 +6,7 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -123,7 +124,7 @@ final class ApplyInside {
   private void goTo(Resolver.Found found, InternalSnapshot made) throws IOException {
     String kept = spec.keepAs();
     if (kept != null) {
-      parts.compute().create(found, kept);
+      parts.compute().create(found, kept, PendingRemark.NONE);
     }
     parts.compute().apply(found, made);
   }
@@ -220,7 +221,7 @@ final class ApplyInside {
     }
     List<InternalSnapshot> all = inside(found);
     String name = StreamBase.freeName(header, n -> ComputeSnapshots.find(all, n).isEmpty());
-    parts.compute().create(found, name);
+    parts.compute().create(found, name, PendingRemark.NONE);
     return named(found, name);
   }
 

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Overlays;
@@ -54,15 +55,21 @@ public final class ApplyStream {
   private final DiskAddress target;
   private final ApplySpec spec;
   private final @Nullable SnapshotRow branchPoint;
+  private final PendingRemark remark;
 
   public ApplyStream(Parts parts, DiskAddress target, ApplySpec spec) {
-    this(parts, target, spec, null);
+    this(parts, target, spec, null, PendingRemark.NONE);
   }
 
   /// @param branchPoint lets the stream of a whole disk start a new branch of an existing disk, on
   ///   this snapshot. None of the snapshot's content shows in the result
   public ApplyStream(
-      Parts parts, DiskAddress target, ApplySpec spec, @Nullable SnapshotRow branchPoint) {
+      Parts parts,
+      DiskAddress target,
+      ApplySpec spec,
+      @Nullable SnapshotRow branchPoint,
+      PendingRemark remark) {
+    this.remark = remark;
     this.branchPoint = branchPoint;
     this.parts = parts;
     this.target = target;
@@ -233,7 +240,8 @@ public final class ApplyStream {
               name,
               origin,
               Overlays.shape(
-                  found.site(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()));
+                  found.site(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()),
+              remark);
       parts
           .receive()
           .receive(
@@ -284,7 +292,8 @@ public final class ApplyStream {
             name,
             origin,
             Qcow2CreateOptions.ofSize(header.toSize())
-                .withExtendedL2(Overlays.extendedL2(site, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)));
+                .withExtendedL2(Overlays.extendedL2(site, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)),
+            remark);
     parts
         .receive()
         .receive(

@@ -8,6 +8,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -109,7 +110,7 @@ final class StreamBase {
             .onDisk(
                 disk,
                 again -> {
-                  parts.takeSnapshot().take(again, name, false);
+                  parts.takeSnapshot().take(again, name, false, PendingRemark.NONE);
                   return named(name);
                 });
     // A program may have written to the disk in between; the digest of a result would tell, too.

@@ -5,7 +5,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.NewNames;
@@ -40,14 +39,13 @@ public final class Doctor {
       Set.of(
           PoolFile.FILE_NAME,
           Rows.FILE_NAME,
-          NotesFile.NAME,
           "varve-pool.lock",
           PoolSite.LAYERS,
           StateFolder.NAME,
           PoolSite.INDEX,
           PoolSite.WORK,
           NewNames.FOLDER,
-          NotesFile.RECEIVING,
+          PoolSite.RECEIVING,
           SetAside.FOLDER);
 
   private final Parts parts;

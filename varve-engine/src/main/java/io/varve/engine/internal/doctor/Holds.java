@@ -6,8 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -54,15 +53,14 @@ public final class Holds {
   private static List<String> forgetCommands(Context context, PoolSite site, List<SnapshotRow> rows)
       throws IOException {
     List<String> commands = new ArrayList<>();
-    for (Note copy : new NotesFile(context, site).read().all(NotesFile.COPY)) {
-      UUID id = Note.uuid(copy.text("disk"));
-      if (id != null
-          && rows.stream().anyMatch(row -> row.id().toString().equals(copy.text("base")))) {
+    for (ReplicationRow replica : context.read(tx -> ReplicationRow.ofPool(tx, site.row().id()))) {
+      if (rows.stream().anyMatch(row -> row.id().equals(replica.base()))) {
         context
-            .read(tx -> tx.disk(id))
+            .read(tx -> tx.disk(replica.disk()))
             .map(disk -> new Resolver.Found(site, disk).address())
             .ifPresent(disk ->
-                commands.add("varve copy forget " + disk + " " + ShellWord.of(copy.text("to"))));
+                commands.add(
+                    "varve copy forget " + disk + " " + ShellWord.of(replica.destination())));
       }
     }
     return commands;

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.merge;
 
-import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DeletedRow;
-import io.varve.engine.internal.notes.ClockWatch;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.ClockRow;
+import io.varve.engine.internal.lifecycle.ClockWatch;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Checks the clock before undelete periods end. If one ended more than a day ago, or upkeep saw
@@ -23,59 +20,42 @@ final class GraceClock {
           + " 'varve pool collect %s --now' frees them at once";
 
   private static final Duration DOUBT = Duration.ofDays(1);
-  private static final String KIND = "clock";
-  private static final String ID = "graces";
-  private static final String SINCE = "since";
 
   private final Context context;
-  private final NotesFile notes;
+  private final UUID pool;
 
   GraceClock(Context context, PoolSite site) {
     this.context = context;
-    this.notes = new NotesFile(context, site);
+    this.pool = site.row().id();
   }
 
   /// True if the clock can be relied on to end the time of these.
-  boolean isRight(List<DeletedRow> rows) throws IOException {
+  boolean isRight(List<DeletedRow> rows) {
     Instant now = Instant.ofEpochMilli(context.now());
     boolean late =
         rows.stream()
             .anyMatch(row -> Instant.ofEpochMilli(row.untilMillis()).plus(DOUBT).isBefore(now));
-    Instant since;
-    ClockWatch clock;
-    try {
-      Notes noted = notes.read();
-      since = noted.get(KIND, ID).time(SINCE);
-      clock = ClockWatch.of(noted);
-    } catch (VarveException _) {
-      // Notes of a newer version, or damaged ones.
-      return !late;
-    }
+    ClockRow stored = context.read(tx -> ClockRow.of(tx, pool));
+    Instant since = stored.trashDoubtedSince();
+    ClockWatch clock = stored.upkeep();
     boolean jumped =
         rows.stream()
             .map(row -> Instant.ofEpochMilli(row.untilMillis()))
             .anyMatch(until -> !until.isAfter(now) && clock.doubts(until, now));
     if (!late && !jumped) {
       if (since != null) {
-        note(null);
+        record(null);
       }
       return true;
     }
     if (since == null || since.isAfter(now)) {
-      note(now);
+      record(now);
       return false;
     }
     return !jumped && !since.plus(DOUBT).isAfter(now);
   }
 
-  private void note(@Nullable Instant since) throws IOException {
-    notes.change(changed -> {
-      if (since == null) {
-        changed.remove(KIND, ID);
-      } else {
-        changed.put(Note.of(KIND, ID).with(SINCE, since));
-      }
-      return true;
-    });
+  private void record(@Nullable Instant since) {
+    context.write(tx -> ClockRow.of(tx, pool).withTrashDoubtedSince(since).store(tx, pool));
   }
 }

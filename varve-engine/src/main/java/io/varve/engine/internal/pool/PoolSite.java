@@ -28,6 +28,7 @@ public record PoolSite(PoolRow row) {
   public static final String LAYERS = "layers";
   public static final String INDEX = "index";
   public static final String WORK = "work";
+  public static final String RECEIVING = "receiving";
   public static final String SUFFIX = ".qcow2";
 
   /// What a file is called while it is being made; never read, deleted by recovery.

@@ -2,13 +2,11 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.ClockWatch;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.ClockWatch;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
@@ -18,7 +16,6 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -42,15 +39,14 @@ final class DeletePast {
 
   private final Context context;
   private final EngineServices services;
-  private final PoolNotes notes;
+
   private final Events events;
   private final boolean dryRun;
 
-  DeletePast(
-      Context context, EngineServices services, PoolNotes notes, Events events, boolean dryRun) {
+  DeletePast(Context context, EngineServices services, Events events, boolean dryRun) {
     this.context = context;
     this.services = services;
-    this.notes = notes;
+
     this.events = events;
     this.dryRun = dryRun;
   }
@@ -59,8 +55,7 @@ final class DeletePast {
   /// keeps it.
   ///
   /// @param clocks by pool id
-  void ofSchedule(Unit unit, Retention retention, Map<UUID, ClockWatch> clocks, Instant now)
-      throws IOException {
+  void ofSchedule(Unit unit, Retention retention, Map<UUID, ClockWatch> clocks, Instant now) {
     if (unit.schedule().keep().isNone()) {
       return;
     }
@@ -140,20 +135,20 @@ final class DeletePast {
     }
   }
 
-  void expired(PoolSite site, ClockWatch clock) throws IOException {
-    Notes noted = notes.read(site);
+  void expired(PoolSite site, ClockWatch clock) {
     Instant now = Objects.requireNonNull(clock.last());
-    Map<String, Instant> expired = new HashMap<>();
-    Set<String> disks = new HashSet<>();
-    for (Note note : noted.all(PoolNotes.SNAPSHOT)) {
-      Instant expires = note.time("expires");
+    Map<UUID, Instant> expired = new HashMap<>();
+    Set<UUID> disks = new HashSet<>();
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list())) {
+      Instant expires = row.expiry();
       if (expires != null && !expires.isAfter(now)) {
-        expired.put(note.id(), expires);
-        disks.add(note.text("disk"));
-      } else if (expires == null && !note.text("expires").isEmpty()) {
+        expired.put(row.snapshot(), expires);
+        disks.add(row.disk());
+      } else if (expires == null && row.expires() != null) {
         events.failed(
             site.row().name(),
-            "snapshot %s has an invalid expiry time: %s".formatted(note.id(), note.text("expires")),
+            "snapshot %s has an invalid expiry time: %s"
+                .formatted(row.snapshot(), StoredValues.printable(row.expires())),
             "Set it again: varve snapshot set DISK@NAME --expires TIME");
       }
     }
@@ -166,13 +161,13 @@ final class DeletePast {
       List<Shown> due = new ArrayList<>();
       List<String> postponed = new ArrayList<>();
       // An image is opened only if it has an expired snapshot.
-      if (site.virtual() || disks.contains(disk.id().toString())) {
+      if (site.virtual() || disks.contains(disk.id())) {
         events.attempt(
             found.address(),
             "expired snapshots were not deleted",
             () -> {
-              for (Shown each : Shown.of(context, services, noted, found)) {
-                Instant expires = expired.get(each.id().toString());
+              for (Shown each : Shown.of(context, services, found)) {
+                Instant expires = expired.get(each.id());
                 if (expires == null || each.needed()) {
                   continue;
                 }
@@ -211,12 +206,12 @@ final class DeletePast {
   }
 
   /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
-  private void spareNeeded(VmView vm, List<List<Shown>> due) throws IOException {
+  private void spareNeeded(VmView vm, List<List<Shown>> due) {
     for (String address : Unit.disksOf(vm)) {
       Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
-      Notes noted = notes.read(disk.site());
-      for (Shown each : Shown.of(context, services, noted, disk)) {
-        if (each.needed() && noted.get(PoolNotes.SNAPSHOT, each.id()).time("expires") != null) {
+
+      for (Shown each : Shown.of(context, services, disk)) {
+        if (each.needed() && each.remark().expiry() != null) {
           due.forEach(of -> of.removeIf(other -> other.name().equals(each.name())));
         }
       }
@@ -263,38 +258,5 @@ final class DeletePast {
     String some =
         names.stream().limit(NAMED).map(name -> "@" + name).collect(Collectors.joining(", "));
     return names.size() <= NAMED ? some : some + " and %d more".formatted(names.size() - NAMED);
-  }
-
-  /// Removes the records of snapshots that no longer exist. A deleted disk that can be undeleted
-  /// still has layers, and keeps its records.
-  void tidy(PoolSite site) throws IOException {
-    UUID pool = site.row().id();
-    Notes noted = notes.read(site);
-    Set<UUID> there = new HashSet<>();
-    Set<UUID> unsure = context.read(tx -> new HashSet<>(disksOfLayers(tx, pool)));
-    for (DiskRow disk : context.read(tx -> tx.disksOfPool(pool))) {
-      Set<UUID> ids = Shown.ids(context, services, new Resolver.Found(site, disk));
-      if (ids != null) {
-        there.addAll(ids);
-        unsure.remove(disk.id());
-      }
-    }
-    List<Note> gone =
-        noted.all(PoolNotes.SNAPSHOT).stream()
-            .filter(note -> !there.contains(Note.uuid(note.id())))
-            .filter(note -> !unsure.contains(Note.uuid(note.text("disk"))))
-            .toList();
-    if (!gone.isEmpty()) {
-      notes.change(
-          site,
-          now -> {
-            gone.forEach(note -> now.remove(PoolNotes.SNAPSHOT, note.id()));
-            return true;
-          });
-    }
-  }
-
-  private static Set<UUID> disksOfLayers(CatalogTx tx, UUID pool) {
-    return tx.layersOfPool(pool).stream().map(LayerRow::disk).collect(Collectors.toSet());
   }
 }

@@ -2,16 +2,15 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.ClockWatch;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.ClockWatch;
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject.Kind;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -22,55 +21,34 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /// Decides which scheduled snapshots of a disk no rule keeps. It deletes nothing.
 ///
 /// A snapshot that a VM's schedule has managed records the VM's name. The schedule of a pool never
-/// deletes it, even if the disk leaves the VM, the VM's record is lost, or another home that does
-/// not know the VM runs upkeep.
+/// deletes it, even if the disk leaves the VM or the VM's record is lost.
 final class Retention {
   /// A gap of more periods than this is a jump of the clock.
   private static final int PERIODS = 3;
 
   private final Context context;
   private final EngineServices services;
-  private final PoolNotes notes;
+
   private final Units units;
   private final ZoneId zone;
 
-  Retention(Context context, EngineServices services, PoolNotes notes, Units units) {
+  Retention(Context context, EngineServices services, Units units) {
     this.context = context;
     this.services = services;
-    this.notes = notes;
+
     this.units = units;
     this.zone = context.config().zone();
   }
 
-  /// The snapshots that a schedule took and that still have the name it gave them, in the order in
-  /// which they were taken. Each has the time that the clock showed then.
-  static List<Shown> scheduled(Notes noted, List<Shown> all) {
-    Map<String, Shown> byId =
-        all.stream()
-            .collect(
-                Collectors.toMap(
-                    each -> each.id().toString(), Function.identity(), (first, _) -> first));
-    List<Shown> scheduled = new ArrayList<>();
-    for (Note note : noted.all(PoolNotes.SNAPSHOT)) {
-      Shown each = byId.get(note.id());
-      if (each != null && note.flag("scheduled") && note.text("name").equals(each.name())) {
-        scheduled.add(each.at(note.time("at")));
-      }
-    }
-    return scheduled;
-  }
-
   /// The snapshots of a disk that the unit's schedule may delete.
-  List<Shown> managed(Unit unit, Resolver.Found disk) throws IOException {
-    Notes noted = notes.read(disk.site());
-    return scheduled(noted, Shown.of(context, services, noted, disk)).stream()
-        .filter(each -> manages(unit, noted.get(PoolNotes.SNAPSHOT, each.id()).text(PoolNotes.VM)))
+  List<Shown> managed(Unit unit, Resolver.Found disk) {
+    return Shown.scheduled(context, services, disk).stream()
+        .filter(each -> manages(unit, each.remark().mark().vm()))
         .toList();
   }
 
@@ -88,33 +66,32 @@ final class Retention {
   }
 
   /// Records the VM in the snapshots that its schedule manages.
-  void claim(Unit unit) throws IOException {
+  void claim(Unit unit) {
     if (!unit.is(Kind.VM)) {
       return;
     }
     String vm = unit.schedule().subject().name();
     for (Resolver.Found disk : unit.disks()) {
-      Notes before = notes.read(disk.site());
       List<Shown> unclaimed =
           managed(unit, disk).stream()
-              .filter(
-                  each -> !before.get(PoolNotes.SNAPSHOT, each.id()).text(PoolNotes.VM).equals(vm))
+              .filter(each -> !each.remark().mark().vm().equals(vm))
               .toList();
       if (!unclaimed.isEmpty()) {
-        notes.change(
-            List.of(disk),
-            (noted, _) ->
-                unclaimed.forEach(each ->
-                    noted
-                        .find(PoolNotes.SNAPSHOT, each.id())
-                        .ifPresent(note -> noted.put(note.with(PoolNotes.VM, vm)))));
+        context.write(tx -> {
+          RowTable<RemarkRow> remarks = RemarkRow.ROWS.in(tx, disk.disk().pool());
+          for (Shown each : unclaimed) {
+            remarks
+                .get(each.id())
+                .ifPresent(row -> remarks.put(row.withMark(row.mark().withVm(vm))));
+          }
+        });
       }
     }
   }
 
   /// The rules that apply to a unit. If the disks of a VM are not known and no snapshot records the
   /// VM, any disk without a nearer schedule may be one of them, so its rule applies too.
-  List<Keep> rules(Unit unit) throws IOException {
+  List<Keep> rules(Unit unit) {
     List<Keep> rules = new ArrayList<>(List.of(unit.schedule().keep()));
     for (Map.Entry<String, Keep> vm : units.withoutDisks().entrySet()) {
       if (unit.is(Kind.POOL) && !hasClaims(vm.getKey())) {
@@ -124,10 +101,10 @@ final class Retention {
     return rules;
   }
 
-  boolean hasClaims(String vm) throws IOException {
+  boolean hasClaims(String vm) {
     for (PoolSite site : units.sites()) {
-      if (notes.read(site).all(PoolNotes.SNAPSHOT).stream()
-          .anyMatch(note -> note.text(PoolNotes.VM).equals(vm))) {
+      if (context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list()).stream()
+          .anyMatch(row -> row.mark().vm().equals(vm))) {
         return true;
       }
     }

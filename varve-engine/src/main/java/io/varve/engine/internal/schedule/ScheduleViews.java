@@ -2,12 +2,12 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleView;
-import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -18,16 +18,16 @@ import org.jspecify.annotations.Nullable;
 final class ScheduleViews {
   private final Context context;
   private final EngineServices services;
-  private final PoolNotes notes;
+  private final VmBook vms;
 
-  ScheduleViews(Context context, EngineServices services, PoolNotes notes) {
+  ScheduleViews(Context context, EngineServices services, VmBook vms) {
     this.context = context;
     this.services = services;
-    this.notes = notes;
+    this.vms = vms;
   }
 
-  List<ScheduleView> all() throws IOException {
-    Units units = Units.resolve(context, notes, services.vms());
+  List<ScheduleView> all() {
+    Units units = Units.resolve(context, vms, services.vms());
     List<Schedule> schedules = new ArrayList<>(units.schedules());
     schedules.sort(
         Comparator.comparing((Schedule each) -> each.subject().kind())
@@ -39,7 +39,7 @@ final class ScheduleViews {
     return views;
   }
 
-  private ScheduleView view(Schedule schedule, Units units) throws IOException {
+  private ScheduleView view(Schedule schedule, Units units) {
     Instant now = context.config().clock().instant();
     int disks = 0;
     int snapshots = 0;
@@ -51,12 +51,12 @@ final class ScheduleViews {
         continue;
       }
       for (Resolver.Found disk : unit.disks()) {
-        Notes noted = notes.read(disk.site());
+        Instant ran = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
         disks++;
-        snapshots += Retention.scheduled(noted, Shown.of(context, services, noted, disk)).size();
+        snapshots += Shown.scheduled(context, services, disk).size();
         used = Math.max(used, StoreUse.percent(disk.site().root()));
-        last = later(last, noted.get(PoolNotes.SEEN, disk.disk().id()).time("at"));
-        Instant due = TakeDue.next(unit, noted, disk, now, context.config().zone());
+        last = later(last, ran);
+        Instant due = TakeDue.next(unit, ran, now, context.config().zone());
         Instant sure = due == null ? now : due;
         next = next == null || sure.isBefore(next) ? sure : next;
       }

@@ -8,12 +8,15 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ScheduleRow;
+import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -40,13 +43,13 @@ public final class SchedulesImpl implements Schedules {
   private final Context context;
   private final EngineServices services;
   private final Resolver resolver;
-  private final PoolNotes notes;
+  private final VmBook vms;
 
   public SchedulesImpl(Context context, EngineServices services) {
     this.context = context;
     this.services = services;
     this.resolver = new Resolver(context);
-    this.notes = new PoolNotes(context);
+    this.vms = new VmBook(context);
   }
 
   @Override
@@ -54,18 +57,46 @@ public final class SchedulesImpl implements Schedules {
     return Problems.guard(() -> new Subjects(context, services).find(name));
   }
 
-  /// Where the note of a schedule lies, and under which id.
-  private record Place(NotesFile file, Object id) {}
+  /// The pool and the key of a [ScheduleRow].
+  private record Key(PoolSite site, UUID subject) {}
 
-  private Place place(ScheduleSubject subject) {
-    return switch (subject.kind()) {
-      case POOL -> new Place(notes.of(resolver.pool(subject.name())), PoolNotes.POOL);
-      case DISK -> {
-        Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(subject.name()));
-        yield new Place(notes.of(disk.site()), disk.disk().id());
+  private Key key(ScheduleSubject subject) {
+    if (subject.kind() == ScheduleSubject.Kind.POOL) {
+      PoolSite site = resolver.pool(subject.name());
+      return new Key(site, site.row().id());
+    }
+    Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(subject.name()));
+    return new Key(disk.site(), disk.disk().id());
+  }
+
+  private boolean exists(ScheduleSubject subject) throws IOException {
+    if (subject.kind() == ScheduleSubject.Kind.VM) {
+      return vms.catalog().hasSchedule(subject.name());
+    }
+    Key key = key(subject);
+    key.site.requirePresent();
+    return context
+        .read(tx -> ScheduleRow.ROWS.in(tx, key.site.row().id()).get(key.subject))
+        .isPresent();
+  }
+
+  /// @param rule null to delete the schedule
+  private void store(ScheduleSubject subject, @Nullable String rule) throws IOException {
+    if (subject.kind() == ScheduleSubject.Kind.VM) {
+      vms.catalog().setSchedule(subject.name(), rule);
+      return;
+    }
+
+    Key key = key(subject);
+    key.site.requirePresent();
+    context.write(tx -> {
+      RowTable<ScheduleRow> rows = ScheduleRow.ROWS.in(tx, key.site.row().id());
+      if (rule == null) {
+        rows.delete(key.subject);
+      } else {
+        rows.put(new ScheduleRow(key.subject, rule));
       }
-      case VM -> new Place(notes.ofVms(), subject.name());
-    };
+    });
   }
 
   @Override
@@ -74,27 +105,27 @@ public final class SchedulesImpl implements Schedules {
       if (schedule.subject().kind() == ScheduleSubject.Kind.VM) {
         services.vms().show(schedule.subject().name());
       }
-      Place place = place(schedule.subject());
-      return place.file.change(all -> {
-        all.put(PoolNotes.note(place.id, schedule));
-        return schedule;
-      });
+      store(schedule.subject(), ScheduleRule.encode(schedule));
+      return schedule;
     });
   }
 
   @Override
   public void remove(ScheduleSubject subject) {
     Problems.guard(() -> {
-      Place place = place(subject);
-      if (place.file.read().find(PoolNotes.SCHEDULE, place.id).isEmpty()) {
+      if (!exists(subject)) {
         throw new NotFoundException(
             ProblemCode.INVALID_REQUEST,
             subject + " has no schedule",
             "List the schedules: varve schedule list.");
       }
+      if (subject.kind() == ScheduleSubject.Kind.VM) {
+        vms.catalog().requirePools(subject.name());
+      }
+
       // First, because another schedule may apply to the disks once this one is gone.
       release(subject);
-      place.file.change(all -> all.remove(PoolNotes.SCHEDULE, place.id));
+      store(subject, null);
       return true;
     });
   }
@@ -102,7 +133,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public Set<String> dailyDisks() {
     return Problems.guard(() ->
-        Units.resolve(context, new PoolNotes(context), services.vms()).all().stream()
+        Units.resolve(context, vms, services.vms()).all().stream()
             .filter(unit -> !unit.schedule().keep().isNone())
             .filter(unit ->
                 Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
@@ -112,25 +143,25 @@ public final class SchedulesImpl implements Schedules {
   }
 
   /// Turns the snapshots of a schedule into manual ones.
-  private void release(ScheduleSubject subject) throws IOException {
-    PoolNotes read = new PoolNotes(context);
-    Units units = Units.resolve(context, read, services.vms());
-    Retention retention = new Retention(context, services, read, units);
+  private void release(ScheduleSubject subject) {
+
+    Units units = Units.resolve(context, vms, services.vms());
+    Retention retention = new Retention(context, services, units);
     boolean vm = subject.kind() == ScheduleSubject.Kind.VM;
     boolean untraceable =
         vm
             && units.withoutDisks().containsKey(subject.name())
             && !retention.hasClaims(subject.name());
-    Set<String> disks = new HashSet<>();
-    Set<String> snapshots = new HashSet<>();
+    Set<UUID> disks = new HashSet<>();
+    Set<UUID> snapshots = new HashSet<>();
     if (subject.kind() == ScheduleSubject.Kind.DISK) {
-      disks.add(place(subject).id.toString());
+      disks.add(key(subject).subject);
     }
     for (Unit unit : units.all()) {
       Schedule schedule = unit.schedule();
       for (Resolver.Found disk : unit.disks()) {
         if (schedule.subject().equals(subject)) {
-          disks.add(disk.disk().id().toString());
+          disks.add(disk.disk().id());
         } else if (untraceable && unit.is(ScheduleSubject.Kind.POOL) && !schedule.keep().isNone()) {
           // What the pool's rule would delete has been kept for this VM.
           retention
@@ -139,31 +170,23 @@ public final class SchedulesImpl implements Schedules {
                   List.of(schedule.keep()),
                   schedule.every(),
                   context.config().clock().instant())
-              .forEach(id -> snapshots.add(id.toString()));
+              .forEach(snapshots::add);
         }
       }
     }
-    Predicate<Note> released =
-        note ->
-            note.flag("scheduled")
-                && (disks.contains(note.text("disk"))
-                    || snapshots.contains(note.id())
-                    || (vm && note.text(PoolNotes.VM).equals(subject.name())));
+    Predicate<RemarkRow> released =
+        row ->
+            row.mark().origin() == RemarkRow.Origin.SCHEDULE
+                && (disks.contains(row.disk())
+                    || snapshots.contains(row.snapshot())
+                    || (vm && row.mark().vm().equals(subject.name())));
     for (PoolSite site : units.sites()) {
-      if (read.read(site).all(PoolNotes.SNAPSHOT).stream().anyMatch(released)) {
-        read.change(
-            site,
-            noted -> {
-              noted.all(PoolNotes.SNAPSHOT).stream()
-                  .filter(released)
-                  .forEach(note ->
-                      noted.put(
-                          note.with("scheduled", null)
-                              .with("name", null)
-                              .with("at", null)
-                              .with(PoolNotes.VM, null)));
-              return true;
-            });
+      UUID pool = site.row().id();
+      if (context.read(tx -> RemarkRow.ROWS.in(tx, pool).list()).stream().anyMatch(released)) {
+        context.write(tx ->
+            RemarkRow.ROWS.in(tx, pool).list().stream()
+                .filter(released)
+                .forEach(row -> row.withMark(RemarkRow.Mark.NONE).store(tx, pool)));
       }
     }
   }
@@ -171,7 +194,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public List<String> unreadable() {
     return Problems.guard(() -> {
-      Units units = Units.resolve(context, new PoolNotes(context), services.vms());
+      Units units = Units.resolve(context, vms, services.vms());
       Set<String> listed = new HashSet<>();
       units.schedules().forEach(each -> listed.add(each.subject().toString()));
       return units.problems().stream()
@@ -183,15 +206,15 @@ public final class SchedulesImpl implements Schedules {
 
   @Override
   public List<ScheduleView> list() {
-    return Problems.guard(() -> new ScheduleViews(context, services, new PoolNotes(context)).all());
+    return Problems.guard(() -> new ScheduleViews(context, services, vms).all());
   }
 
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard) {
     Problems.guard(() -> {
       PoolSite only = pool == null ? null : resolver.pool(pool);
-      PoolNotes read = new PoolNotes(context);
-      new UpkeepRun(context, services, read, new Events(heard), dryRun).run(only);
+
+      new UpkeepRun(context, services, vms, new Events(heard), dryRun).run(only);
       return true;
     });
   }
@@ -199,7 +222,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public void describe(DiskAddress snapshot, String text) {
     Names.checkText("description", text);
-    change(snapshot, note -> note.with("text", text.isBlank() ? null : text.strip()));
+    change(snapshot, row -> row.withDescription(text));
   }
 
   @Override
@@ -210,38 +233,34 @@ public final class SchedulesImpl implements Schedules {
           "'" + snapshot + "' cannot expire at " + when + ": that time has passed",
           "To delete it now: varve snapshot delete " + snapshot + ".");
     }
-    change(snapshot, note -> note.with("expires", when));
+    change(snapshot, row -> row.withExpiry(when));
   }
 
-  private void change(DiskAddress snapshot, UnaryOperator<Note> change) {
+  private void change(DiskAddress snapshot, UnaryOperator<RemarkRow> change) {
     Problems.guard(() -> {
       SnapshotView view = services.snapshots().show(snapshot);
       Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(view.disk()));
-      return notes
-          .of(disk.site())
-          .change(all -> {
-            Note note = change.apply(all.get(PoolNotes.SNAPSHOT, view.id()));
-            if (note.with("disk", null).values().isEmpty()) {
-              all.remove(PoolNotes.SNAPSHOT, view.id());
-            } else {
-              all.put(note.with("disk", disk.disk().id()));
-            }
-            return true;
-          });
+      UUID pool = disk.disk().pool();
+      context.write(tx ->
+          change
+              .apply(
+                  RemarkRow.ROWS
+                      .in(tx, pool)
+                      .get(view.id())
+                      .orElse(RemarkRow.empty(view.id(), disk.disk().id())))
+              .store(tx, pool));
+      return true;
     });
   }
 
   @Override
   public Map<UUID, SnapshotRemark> remarks(DiskAddress disk) {
     return Problems.guard(() -> {
+      UUID pool = resolver.disk(disk).disk().pool();
       Map<UUID, SnapshotRemark> remarks = new LinkedHashMap<>();
-      for (Note note : notes.of(resolver.disk(disk).site()).read().all(PoolNotes.SNAPSHOT)) {
-        UUID id = Note.uuid(note.id());
-        if (id != null) {
-          remarks.put(
-              id,
-              new SnapshotRemark(note.text("text"), note.time("expires"), note.flag("scheduled")));
-        }
+      for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, pool).list())) {
+        boolean scheduled = row.mark().origin() == RemarkRow.Origin.SCHEDULE;
+        remarks.put(row.snapshot(), new SnapshotRemark(row.description(), row.expiry(), scheduled));
       }
       return remarks;
     });

@@ -1,74 +1,92 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import static java.util.stream.Collectors.toSet;
-
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
-/// A snapshot that a disk has, as far as upkeep asks: from the books, without a look at a file,
-/// where it lies in a pool of our own.
+/// A snapshot as retention sees it. In a virtual pool it comes from the metadata alone.
 ///
-/// @param needed a user holds it, a clone stands on it, or a copy elsewhere goes on from it
-record Shown(UUID id, String name, Instant taken, boolean needed) {
-  static List<Shown> of(
-      Context context, EngineServices services, Notes notes, Resolver.Found disk) {
-    if (!disk.site().virtual()) {
-      return services.snapshots().list(Unit.address(disk)).stream()
-          .map(view -> new Shown(view.id(), view.name(), view.created(), isSent(notes, view.id())))
+/// @param needed it is held, has a clone, or is the base of a replica
+record Shown(UUID id, String name, Instant taken, boolean needed, RemarkRow remark) {
+  static List<Shown> of(Context context, EngineServices services, Resolver.Found disk) {
+    List<SnapshotView> inImage =
+        disk.site().virtual() ? List.of() : services.snapshots().list(Unit.address(disk));
+    return context.read(tx -> {
+      Set<UUID> bases = replicationBases(tx, disk.disk().pool());
+      if (!disk.site().virtual()) {
+        return inImage.stream()
+            .map(view ->
+                new Shown(
+                    view.id(),
+                    view.name(),
+                    view.created(),
+                    bases.contains(view.id()),
+                    remark(tx, disk, view.id())))
+            .toList();
+      }
+      return tx.snapshots(disk.disk().id()).stream()
+          .map(row ->
+              new Shown(
+                  row.id(),
+                  row.name(),
+                  Instant.ofEpochMilli(row.createdMillis()),
+                  bases.contains(row.id()) || isInUse(tx, row),
+                  remark(tx, disk, row.id())))
           .toList();
-    }
-    return context.read(tx ->
-        tx.snapshots(disk.disk().id()).stream()
-            .map(row -> {
-              Instant taken = Instant.ofEpochMilli(row.createdMillis());
-              return new Shown(row.id(), row.name(), taken, isNeeded(tx, notes, row));
-            })
-            .toList());
+    });
   }
 
-  /// The same at another time.
-  Shown at(@Nullable Instant time) {
-    return time == null ? this : new Shown(id, name, time, needed);
+  /// The snapshots that a schedule took and that still have their names, in the order in which they
+  /// were taken. Each has the time that the clock showed then.
+  static List<Shown> scheduled(Context context, EngineServices services, Resolver.Found disk) {
+    return of(context, services, disk).stream()
+        .filter(each -> each.remark.isFrom(RemarkRow.Origin.SCHEDULE, each.name))
+        .sorted(Comparator.comparingLong(each -> each.remark.mark().sequence()))
+        .map(each ->
+            new Shown(
+                each.id,
+                each.name,
+                Objects.requireNonNullElse(each.remark.mark().taken(), each.taken),
+                each.needed,
+                each.remark))
+        .toList();
   }
 
-  /// The ids of all snapshots of a disk. Of an image that cannot be read none is known, which is
-  /// told from none that is there by null.
-  static @Nullable Set<UUID> ids(Context context, EngineServices services, Resolver.Found disk) {
-    if (disk.site().virtual()) {
-      return context.read(
-          tx -> tx.snapshots(disk.disk().id()).stream().map(SnapshotRow::id).collect(toSet()));
-    }
-    return services.disks().show(Unit.address(disk)).problem() != null
-        ? null
-        : services.snapshots().list(Unit.address(disk)).stream()
-            .map(SnapshotView::id)
-            .collect(toSet());
+  private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, UUID snapshot) {
+    return RemarkRow.ROWS
+        .in(tx, disk.disk().pool())
+        .get(snapshot)
+        .orElse(RemarkRow.empty(snapshot, disk.disk().id()));
   }
 
-  private static boolean isNeeded(CatalogTx tx, Notes notes, SnapshotRow row) {
+  private static boolean isInUse(CatalogTx tx, SnapshotRow row) {
     return tx.hold(row.id()).isPresent()
-        || row.kind() == SnapshotKind.STORAGE
-            && tx.children(row.layer()).stream().anyMatch(on -> !on.disk().equals(row.disk()))
-        || isSent(notes, row.id());
+        || (row.kind() == SnapshotKind.STORAGE
+            && tx.children(row.layer()).stream().anyMatch(on -> !on.disk().equals(row.disk())));
   }
 
-  /// True if it is the base of the next replication, on the sender or on the receiver.
-  private static boolean isSent(Notes notes, UUID snapshot) {
-    return Stream.of("copy", "replica")
-        .flatMap(kind -> notes.all(kind).stream())
-        .anyMatch(note -> note.text("base").equals(snapshot.toString()));
+  /// The bases of the next replication, on the sender and on the receiver.
+  private static Set<UUID> replicationBases(CatalogTx tx, UUID pool) {
+    return Stream.concat(
+            ReplicationRow.ROWS.in(tx, pool).list().stream().map(ReplicationRow::base),
+            ReplicaRow.ROWS.in(tx, pool).list().stream().map(ReplicaRow::base))
+        .filter(Objects::nonNull)
+        .collect(Collectors.toSet());
   }
 }

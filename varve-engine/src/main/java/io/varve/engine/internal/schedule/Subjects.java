@@ -7,10 +7,10 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmCatalog;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmDiskView;
@@ -24,12 +24,12 @@ import java.util.stream.Collectors;
 final class Subjects {
   private final Resolver resolver;
   private final EngineServices services;
-  private final NotesFile home;
+  private final VmCatalog vms;
 
   Subjects(Context context, EngineServices services) {
     this.resolver = new Resolver(context);
     this.services = services;
-    this.home = NotesFile.ofHome(context);
+    this.vms = new VmCatalog(context);
   }
 
   /// The unambiguous form of a subject on the command line.
@@ -116,7 +116,7 @@ final class Subjects {
     try {
       return vm(name);
     } catch (NotFoundException e) {
-      if (Problems.guard(home::read).find(NotesFile.SCHEDULE, name).isEmpty()) {
+      if (!Problems.guard(() -> vms.hasSchedule(name))) {
         throw e;
       }
       return new ScheduleSubject(Kind.VM, name);

@@ -7,28 +7,27 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,34 +38,27 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Takes the snapshots that are due, in three steps:
-///
-/// 1. Record the name of each snapshot that is about to be taken.
-/// 2. Take the snapshots.
-/// 3. Record that they belong to their schedule.
-///
-/// After a crash, the next run uses the records of step 1 to complete step 3.
+/// Takes the snapshots that are due. Each commits with its mark and with the time of its run, so a
+/// crash leaves no snapshot without an owner, and no other run takes it again.
 final class TakeDue {
   private static final DateTimeFormatter NAME =
       DateTimeFormatter.ofPattern("'auto-'yyyy-MM-dd-HHmm");
 
   private final Context context;
   private final EngineServices services;
-  private final PoolNotes notes;
+
   private final Events events;
 
-  TakeDue(Context context, EngineServices services, PoolNotes notes, Events events) {
+  TakeDue(Context context, EngineServices services, Events events) {
     this.context = context;
     this.services = services;
-    this.notes = notes;
+
     this.events = events;
   }
 
   /// When a disk's next snapshot is due. Null means now: none was taken yet, or the last one has a
   /// time in the future.
-  static @Nullable Instant next(
-      Unit unit, Notes noted, Resolver.Found disk, Instant now, ZoneId zone) {
-    Instant last = noted.get(PoolNotes.SEEN, disk.disk().id()).time("at");
+  static @Nullable Instant next(Unit unit, @Nullable Instant last, Instant now, ZoneId zone) {
     if (last == null) {
       return null;
     }
@@ -75,18 +67,30 @@ final class TakeDue {
     return last.isAfter(after) ? null : next;
   }
 
-  boolean isDue(Unit unit, Instant now) throws IOException {
-    if (unit.schedule().keep().isNone()) {
-      return false;
-    }
+  boolean isDue(Unit unit, Instant now) {
+    Instant since = dueSince(unit, now);
+    return !unit.schedule().keep().isNone() && (since == null || !since.isAfter(now));
+  }
+
+  /// True if a whole period has passed without the snapshot, or if there never was one.
+  boolean isOverdue(Unit unit, Instant now) {
+    Instant since = dueSince(unit, now);
+    return since == null
+        || !unit.schedule().every().next(since, context.config().zone()).isAfter(now);
+  }
+
+  /// The earliest [#next] of the unit's disks.
+  private @Nullable Instant dueSince(Unit unit, Instant now) {
+    Instant earliest = Instant.MAX;
     for (Resolver.Found disk : unit.disks()) {
-      Notes noted = notes.read(disk.site());
-      Instant next = next(unit, noted, disk, now, context.config().zone());
-      if (next == null || !next.isAfter(now)) {
-        return true;
+      Instant last = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
+      Instant next = next(unit, last, now, context.config().zone());
+      if (next == null) {
+        return null;
       }
+      earliest = next.isBefore(earliest) ? next : earliest;
     }
-    return false;
+    return earliest;
   }
 
   /// Units that get one snapshot together.
@@ -102,63 +106,52 @@ final class TakeDue {
   }
 
   void run(List<Unit> units, Instant now) {
-    List<Batch> batches = batches(units, now);
-    Map<UUID, Note> making = new HashMap<>();
-    for (Batch batch : batches) {
-      for (Unit unit : batch.units) {
-        String vm = unit.is(ScheduleSubject.Kind.VM) ? unit.schedule().subject().name() : null;
-        for (Resolver.Found disk : unit.disks()) {
-          making.put(
-              disk.disk().id(),
-              Note.of(PoolNotes.MAKING, disk.disk().id())
-                  .with("name", batch.name)
-                  .with("at", now)
-                  .with(PoolNotes.VM, vm));
-        }
-      }
+    List<Resolver.Found> unchanged = new ArrayList<>();
+    for (Batch batch : batches(units, now)) {
+      events.attempt(
+          batch.units,
+          batch.label(),
+          "no snapshot",
+          () -> {
+            if (batch.disks.stream()
+                .allMatch(disk -> services.disks().isUnchanged(Unit.address(disk)))) {
+              events.add(
+                  Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
+              unchanged.addAll(batch.disks);
+            } else {
+              take(batch, remark(batch, now));
+            }
+          });
     }
-    List<Resolver.Found> recorded =
-        record(
-            batches.stream().flatMap(batch -> batch.disks.stream()).toList(),
-            "no snapshots",
-            (noted, disk) -> noted.put(Objects.requireNonNull(making.get(disk.disk().id()))));
-    Set<Resolver.Found> ready = new HashSet<>(recorded);
-    Map<String, UUID> taken = new HashMap<>();
-    Set<Resolver.Found> done = new HashSet<>();
-    for (Batch batch : batches) {
-      if (ready.containsAll(batch.disks)
-          && events.attempt(batch.units, batch.label(), "no snapshot", () -> take(batch, taken))) {
-        done.addAll(batch.disks);
-      }
-    }
-    // A failed snapshot may exist all the same, so its record stays for the next run to settle.
-    record(
-        recorded.stream().filter(done::contains).toList(),
-        "new snapshots were not recorded",
-        (noted, disk) -> {
-          UUID id = disk.disk().id();
-          UUID snapshot = taken.get(disk.address());
-          if (snapshot != null) {
-            noted.put(scheduled(snapshot, Objects.requireNonNull(making.get(id))));
-          }
-          noted.remove(PoolNotes.MAKING, id);
-          noted.put(Note.of(PoolNotes.SEEN, id).with("at", now));
-        });
+
+    unchanged.stream()
+        .collect(Collectors.groupingBy(Resolver.Found::site))
+        .forEach((site, disks) ->
+            events.attempt(
+                site, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
   }
 
-  /// Changes the notes of disks, in one write for each pool. Returns the disks whose pool
-  /// succeeded.
-  private List<Resolver.Found> record(
-      List<Resolver.Found> disks, String consequence, PoolNotes.Change change) {
-    List<Resolver.Found> recorded = new ArrayList<>();
-    disks.stream()
-        .collect(Collectors.groupingBy(disk -> disk.site().row().name()))
-        .forEach((pool, ofPool) -> {
-          if (events.attempt(pool, consequence, () -> notes.change(ofPool, change))) {
-            recorded.addAll(ofPool);
-          }
-        });
-    return recorded;
+  private void recordRun(List<Resolver.Found> disks, Instant now) {
+    context.write(tx -> {
+      for (Resolver.Found disk : disks) {
+        ScheduleRunRow.ROWS
+            .in(tx, disk.disk().pool())
+            .put(new ScheduleRunRow(disk.disk().id(), now));
+      }
+    });
+  }
+
+  /// A batch has at most one unit with the schedule of its VM.
+  private static PendingRemark remark(Batch batch, Instant now) {
+    return batch.units.stream()
+        .filter(unit -> unit.is(ScheduleSubject.Kind.VM))
+        .findFirst()
+        .map(unit ->
+            PendingRemark.scheduled(
+                now,
+                unit.schedule().subject().name(),
+                unit.disks().stream().map(disk -> disk.disk().id()).toList()))
+        .orElseGet(() -> PendingRemark.scheduled(now, "", List.of()));
   }
 
   /// The disks of a VM that are due get one atomic snapshot, whichever schedules they have.
@@ -179,12 +172,6 @@ final class TakeDue {
     return batches;
   }
 
-  private static Note scheduled(UUID snapshot, Note making) {
-    return new Note(PoolNotes.SNAPSHOT, snapshot.toString(), making.values())
-        .with("scheduled", "yes")
-        .with("disk", making.id());
-  }
-
   private String freeName(List<Resolver.Found> disks, Instant now) {
     return AutomaticNames.free(
         NAME.format(now.atZone(context.config().zone())),
@@ -193,12 +180,7 @@ final class TakeDue {
                 disks.stream().anyMatch(disk -> tx.snapshot(disk.disk().id(), name).isPresent())));
   }
 
-  /// @param taken receives the id of each new snapshot, by disk address
-  private void take(Batch batch, Map<String, UUID> taken) {
-    if (batch.disks.stream().allMatch(disk -> Rest.isUnchanged(services, Unit.address(disk)))) {
-      events.add(Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
-      return;
-    }
+  private void take(Batch batch, PendingRemark remark) {
     VmView vm = batch.vm();
     Set<DiskAddress> excluded = new HashSet<>();
     if (vm != null) {
@@ -206,15 +188,12 @@ final class TakeDue {
       batch.disks.forEach(disk -> excluded.remove(Unit.address(disk)));
     }
     if (vm != null && (excluded.isEmpty() || batch.units.getFirst().isVirtual())) {
-      takeVm(batch, vm, excluded).forEach(view -> taken.put(view.disk(), view.id()));
+      takeVm(batch, vm, excluded, remark);
     } else {
       for (Resolver.Found disk : batch.disks) {
-        taken.put(
-            disk.address(),
-            services
-                .snapshots()
-                .create(Unit.address(disk), batch.name, SnapshotKindChoice.AUTO)
-                .id());
+        services
+            .diskSnapshotter()
+            .take(Unit.address(disk), batch.name, SnapshotKindChoice.AUTO, remark);
       }
       if (vm != null
           && vm.status() == VmStatus.RUNNING
@@ -242,18 +221,19 @@ final class TakeDue {
         .orElse(null);
   }
 
-  private List<SnapshotView> takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded) {
+  private void takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded, PendingRemark remark) {
     boolean quiesce = wantsQuiesce(batch) && vm.status() == VmStatus.RUNNING;
     VmSnapshotOutcome outcome;
     try {
       outcome =
           services
-              .vms()
-              .snapshot(
+              .vmSnapshotter()
+              .take(
                   vm.name(),
                   batch.name,
                   new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
-                  excluded);
+                  excluded,
+                  remark);
     } catch (AlreadyExistsException | BusyException | CancelledException e) {
       throw e;
     } catch (VarveException e) {
@@ -261,7 +241,10 @@ final class TakeDue {
         throw e;
       }
       // A crash-consistent snapshot is better than none.
-      outcome = services.vms().snapshot(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded);
+      outcome =
+          services
+              .vmSnapshotter()
+              .take(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded, remark);
       events.failed(
           batch.label(),
           "@%s is only crash-consistent, the guest was not quiesced: %s"
@@ -278,49 +261,21 @@ final class TakeDue {
     outcome
         .troubles()
         .forEach(trouble -> events.add(Kind.NOTE, batch.label(), List.of(batch.name), trouble));
-    return outcome.disks();
   }
 
-  /// Records the snapshots that an interrupted run has taken.
-  void settle(PoolSite site) throws IOException {
-    Notes noted = notes.read(site);
-    Map<UUID, Note> found = new LinkedHashMap<>();
-    List<Note> settled = new ArrayList<>();
-    for (Note making : noted.all(PoolNotes.MAKING)) {
-      Instant at = making.time("at");
-      UUID id = Note.uuid(making.id());
+  /// Recovers interrupted snapshots that carry a remark, because they decide what is due.
+  void recover(PoolSite site) {
+    for (IntentRow intent : context.read(tx -> tx.intents(site.row().id()))) {
+      Args args = Args.decode(intent.args());
+      UUID id = args.textOrNull(PendingRemark.FIELD) == null ? null : args.idOrNull("disk");
       DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
-      if (at == null || disk == null) {
-        settled.add(making);
-        continue;
+      if (disk != null) {
+        DiskAddress address = Unit.address(new Resolver.Found(site, disk));
+        events.attempt(
+            address.toString(),
+            "an interrupted snapshot was not recovered",
+            () -> services.disks().finish(address));
       }
-      Resolver.Found there = new Resolver.Found(site, disk);
-      events.attempt(
-          there.address(),
-          "an interrupted snapshot was not recovered",
-          () -> {
-            services.disks().finish(Unit.address(there));
-            Shown.of(context, services, noted, there).stream()
-                .filter(
-                    each -> each.name().equals(making.text("name")) && !each.taken().isBefore(at))
-                .forEach(each -> found.put(disk.id(), scheduled(each.id(), making)));
-            settled.add(making);
-          });
     }
-    if (settled.isEmpty()) {
-      return;
-    }
-    notes.change(
-        site,
-        now -> {
-          for (Note making : settled) {
-            now.remove(PoolNotes.MAKING, making.id());
-          }
-          found.forEach((disk, note) -> {
-            now.put(note);
-            now.put(Note.of(PoolNotes.SEEN, disk).with("at", note.text("at")));
-          });
-          return true;
-        });
   }
 }

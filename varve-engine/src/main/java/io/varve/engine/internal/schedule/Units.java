@@ -5,12 +5,14 @@ import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.ScheduleRow;
+import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmCatalog;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -40,7 +42,7 @@ final class Units {
   record Problem(String subject, String text, String cure, Set<String> pools) {}
 
   private final Context context;
-  private final PoolNotes notes;
+
   private final List<PoolSite> sites = new ArrayList<>();
   private final List<Unit> units = new ArrayList<>();
   private final List<Schedule> schedules = new ArrayList<>();
@@ -52,17 +54,16 @@ final class Units {
   private final Map<ScheduleSubject, @Nullable Schedule> bySubject = new HashMap<>();
 
   private final Map<String, Keep> withoutDisks = new HashMap<>();
-  private boolean homeReadable = true;
+  private boolean vmsReadable = true;
 
-  private Units(Context context, PoolNotes notes) {
+  private Units(Context context) {
     this.context = context;
-    this.notes = notes;
   }
 
-  static Units resolve(Context context, PoolNotes notes, Vms vms) {
-    Units all = new Units(context, notes);
+  static Units resolve(Context context, VmBook book, Vms vms) {
+    Units all = new Units(context);
     context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
-    all.readHome();
+    all.readVms(book.catalog());
     if (!all.bySubject.isEmpty()) {
       all.assignVms(vms);
     }
@@ -94,26 +95,24 @@ final class Units {
 
   /// True if the VM has a schedule, or if that cannot be determined.
   boolean mayHaveSchedule(String vm) {
-    return !homeReadable || bySubject.containsKey(new ScheduleSubject(Kind.VM, vm));
+    return !vmsReadable || bySubject.containsKey(new ScheduleSubject(Kind.VM, vm));
   }
 
   private void readPool(PoolSite site) {
     String pool = site.row().name();
     try {
       site.requirePresent();
-      Notes noted = notes.read(site);
       UUID id = site.row().id();
+      Map<UUID, String> rules = new HashMap<>();
+      context
+          .read(tx -> ScheduleRow.ROWS.in(tx, id).list())
+          .forEach(row -> rules.put(row.subject(), row.rule()));
       for (DiskRow disk : context.read(tx -> tx.disksOfPool(id))) {
         Resolver.Found found = new Resolver.Found(site, disk);
         unassigned.put(found.address(), found);
-        noted
-            .find(PoolNotes.SCHEDULE, disk.id())
-            .ifPresent(
-                note -> add(note, new ScheduleSubject(Kind.DISK, found.address()), Set.of(pool)));
+        add(rules.get(disk.id()), new ScheduleSubject(Kind.DISK, found.address()), Set.of(pool));
       }
-      noted
-          .find(PoolNotes.SCHEDULE, PoolNotes.POOL)
-          .ifPresent(note -> add(note, new ScheduleSubject(Kind.POOL, pool), Set.of(pool)));
+      add(rules.get(id), new ScheduleSubject(Kind.POOL, pool), Set.of(pool));
       sites.add(site);
       readable.add(pool);
     } catch (IOException | VarveException e) {
@@ -121,20 +120,27 @@ final class Units {
     }
   }
 
-  private void readHome() {
+  private void readVms(VmCatalog catalog) {
     try {
-      for (Note note : notes.ofVms().read().all(PoolNotes.SCHEDULE)) {
-        add(note, new ScheduleSubject(Kind.VM, note.id()), Set.of());
-      }
+      catalog
+          .schedules((vm, e) -> {
+            vmsReadable = false;
+            failed("VM " + vm, e, Set.of());
+          })
+          .forEach((vm, rule) -> add(rule, new ScheduleSubject(Kind.VM, vm), Set.of()));
     } catch (IOException | VarveException e) {
-      homeReadable = false;
+      vmsReadable = false;
       failed("VM schedules", e, Set.of());
     }
   }
 
-  private void add(Note note, ScheduleSubject subject, Set<String> pools) {
+  private void add(@Nullable String rule, ScheduleSubject subject, Set<String> pools) {
+    if (rule == null) {
+      return;
+    }
+
     try {
-      Schedule schedule = PoolNotes.schedule(note, subject);
+      Schedule schedule = ScheduleRule.parse(rule, subject);
       bySubject.put(subject, schedule);
       schedules.add(schedule);
     } catch (IllegalArgumentException e) {

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.notes.ClockWatch;
-import io.varve.engine.internal.notes.Notes;
+import io.varve.engine.internal.lifecycle.ClockRow;
+import io.varve.engine.internal.lifecycle.ClockWatch;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ScheduleRow;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +26,6 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -37,7 +42,7 @@ final class UpkeepRun {
 
   private final Context context;
   private final EngineServices services;
-  private final PoolNotes notes;
+  private final VmBook vms;
   private final TakeDue take;
   private final DeletePast delete;
   private final Events events;
@@ -47,13 +52,12 @@ final class UpkeepRun {
   /// Of the pools that this run has locked, by pool id.
   private final Map<UUID, ClockWatch> clocks = new LinkedHashMap<>();
 
-  UpkeepRun(
-      Context context, EngineServices services, PoolNotes notes, Events events, boolean dryRun) {
+  UpkeepRun(Context context, EngineServices services, VmBook vms, Events events, boolean dryRun) {
     this.context = context;
     this.services = services;
-    this.notes = notes;
-    this.take = new TakeDue(context, services, notes, events);
-    this.delete = new DeletePast(context, services, notes, events, dryRun);
+    this.vms = vms;
+    this.take = new TakeDue(context, services, events);
+    this.delete = new DeletePast(context, services, events, dryRun);
     this.events = events;
     this.dryRun = dryRun;
   }
@@ -64,7 +68,7 @@ final class UpkeepRun {
     if (!dryRun) {
       events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
     }
-    Units units = Units.resolve(context, notes, services.vms());
+    Units units = Units.resolve(context, vms, services.vms());
     for (Units.Problem problem : units.problems()) {
       if (only == null
           || problem.pools().isEmpty()
@@ -90,7 +94,7 @@ final class UpkeepRun {
           .filter(site -> needed.contains(site.row().id()))
           .sorted(Comparator.comparing(site -> site.row().id()))
           .forEach(site -> events.attempt(site, "upkeep did not run", () -> open(site)));
-      runIn(own, withOpenPools(selected), new Retention(context, services, notes, units));
+      runIn(own, ofThisHome(withOpenPools(selected)), new Retention(context, services, units));
     } finally {
       for (PoolLocks.Held lock : locks) {
         lock.close();
@@ -111,31 +115,33 @@ final class UpkeepRun {
           "Wait for it, or stop it if it hangs. Then run: varve upkeep");
       return;
     }
-    // Another run may have ended since the notes were read.
-    notes.reload(site);
-    Notes noted = notes.read(site);
+    UUID pool = site.row().id();
     Instant now = Instant.ofEpochMilli(context.now());
-    ClockWatch clock = ClockWatch.of(noted).orSince(lastKnownTime(noted, now)).at(now);
-    clocks.put(site.row().id(), clock);
+    ClockWatch clock =
+        context.read(tx -> {
+          ClockWatch stored = ClockRow.of(tx, pool).upkeep();
+          return (stored.last() == null ? stored.orSince(lastKnownTime(tx, pool, now)) : stored)
+              .at(now);
+        });
+    clocks.put(pool, clock);
     if (dryRun) {
       return;
     }
-    if (!noted.all(PoolNotes.SCHEDULE).isEmpty()
-        || !noted.all(PoolNotes.SNAPSHOT).isEmpty()
-        || !context.read(tx -> tx.deletedSnapshots(site.row().id())).isEmpty()) {
+
+    if (context.read(tx -> dependsOnClock(tx, pool))) {
       // On a full file system this fails, and the deletes below must still run.
       events.attempt(
           site.row().name(),
           "the time of this run was not recorded",
-          () ->
-              notes.change(
-                  site,
-                  changed -> {
-                    clock.store(changed);
-                    return true;
-                  }));
+          () -> context.write(tx -> ClockRow.of(tx, pool).withUpkeep(clock).store(tx, pool)));
     }
-    take.settle(site);
+    take.recover(site);
+  }
+
+  private static boolean dependsOnClock(CatalogTx tx, UUID pool) {
+    return !ScheduleRow.ROWS.in(tx, pool).list().isEmpty()
+        || !tx.deletedSnapshots(pool).isEmpty()
+        || !RemarkRow.ROWS.in(tx, pool).list().isEmpty();
   }
 
   private boolean lock(PoolSite site) throws IOException {
@@ -151,17 +157,16 @@ final class UpkeepRun {
 
   /// Stands in for the last run where none is recorded, so that a first run with a wrong clock is
   /// noticed too.
-  private static @Nullable Instant lastKnownTime(Notes noted, Instant now) {
+  private static @Nullable Instant lastKnownTime(CatalogTx tx, UUID pool, Instant now) {
     Stream<Instant> seen =
-        noted.all(PoolNotes.SEEN).stream()
-            .map(note -> note.time("at"))
-            .filter(Objects::nonNull)
+        ScheduleRunRow.ROWS.in(tx, pool).list().stream()
+            .map(ScheduleRunRow::time)
             .max(Comparator.naturalOrder())
             .stream();
     Stream<Instant> expiries =
-        noted.all(PoolNotes.SNAPSHOT).stream()
-            .map(note -> note.time("expires"))
-            .filter(Objects::nonNull)
+        RemarkRow.ROWS.in(tx, pool).list().stream()
+            .map(RemarkRow::expiry)
+            .filter(time -> time != null && time.isAfter(Instant.EPOCH))
             .map(time -> time.minusMillis(1));
     return Stream.concat(seen, expiries)
         .filter(now::isAfter)
@@ -179,6 +184,27 @@ final class UpkeepRun {
       }
     }
     return open;
+  }
+
+  /// Leaves the VMs that this home cannot reach to the home that registered them, for as long as
+  /// that one keeps up. After that, this run tries and reports what it needs.
+  private List<Unit> ofThisHome(List<Unit> units) throws IOException {
+    Instant now = Instant.ofEpochMilli(context.now());
+    List<Unit> own = new ArrayList<>();
+    for (Unit unit : units) {
+      VmView vm = unit.vm();
+      if (vm == null || vms.find(vm.name()).isPresent() || take.isOverdue(unit, now)) {
+        own.add(unit);
+      } else if (take.isDue(unit, now)) {
+        events.add(
+            Kind.NOTE,
+            unit.label(),
+            List.of(),
+            "left to the home that registered VM '%s'. %s"
+                .formatted(vm.name(), VmBook.connectHint(vm.name())));
+      }
+    }
+    return own;
   }
 
   private void runIn(List<PoolSite> sites, List<Unit> units, Retention retention) {
@@ -202,10 +228,6 @@ final class UpkeepRun {
       if (clock != null) {
         events.attempt(
             site, "expired snapshots were not deleted", () -> delete.expired(site, clock));
-      }
-      if (clock != null && !dryRun) {
-        events.attempt(
-            site, "records of deleted snapshots were not removed", () -> delete.tidy(site));
       }
     }
   }

@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
@@ -30,15 +31,21 @@ final class ComputeService {
   }
 
   /// The name is free.
-  void create(Resolver.Found found, String name) throws IOException {
+  void create(Resolver.Found found, String name, PendingRemark remark) throws IOException {
     try {
-      parts.compute().create(found, name);
+      parts.compute().create(found, name, remark);
     } catch (ImageInUseException e) {
       try (Runner runner = holding(found, e)) {
         LiveDisk disk = LiveDisk.of(parts.context(), runner, found);
         parts
             .takeInside()
-            .take(runner, List.of(disk), name, false, (vm, disks) -> vm.take(disks, name, false));
+            .take(
+                runner,
+                List.of(disk),
+                name,
+                false,
+                remark,
+                (vm, disks) -> vm.take(disks, name, false));
       }
     }
   }
@@ -92,7 +99,7 @@ final class ComputeService {
       throws IOException {
     try {
       if (keepAs != null) {
-        parts.compute().create(found, keepAs);
+        parts.compute().create(found, keepAs, PendingRemark.NONE);
       }
       DiskAddress address = DiskAddress.parse(found.address());
       parts.compute().apply(parts.resolver().again(found.disk().id(), address), snapshot);
@@ -127,6 +134,7 @@ final class ComputeService {
               List.of(disk),
               keepAs,
               false,
+              PendingRemark.NONE,
               (vm, disks) -> vm.takeWithMemory(disks, keepAs));
     }
     parts.loadInside().load(runner, List.of(disk), snapshot.name());

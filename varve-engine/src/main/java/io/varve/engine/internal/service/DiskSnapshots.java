@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,21 +24,21 @@ final class DiskSnapshots {
   }
 
   /// @param name that is free
-  void take(Resolver.Found found, String name) throws IOException {
-    take(found, name, false);
+  void take(Resolver.Found found, String name, PendingRemark remark) throws IOException {
+    take(found, name, false, remark);
   }
 
   /// Takes one for a clone of what the disk is now; returns its name.
   String takeForClone(Resolver.Found found, String clone) throws IOException {
     String name = AutomaticNames.forClone(clone, now(), each -> isTaken(found, each));
-    take(found, name, true);
+    take(found, name, true, PendingRemark.NONE);
     return name;
   }
 
   /// Takes one to be read, and deleted then; returns its name.
   String takeToRead(Resolver.Found found) throws IOException {
     String name = AutomaticNames.forReading(now(), each -> isTaken(found, each));
-    take(found, name, true);
+    take(found, name, true, PendingRemark.NONE);
     return name;
   }
 
@@ -49,15 +50,16 @@ final class DiskSnapshots {
     return parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
-  private void take(Resolver.Found found, String name, boolean automatic) throws IOException {
+  private void take(Resolver.Found found, String name, boolean automatic, PendingRemark remark)
+      throws IOException {
     parts.definitions().requireReachable(List.of(found));
     try {
-      parts.takeSnapshot().take(found, name, automatic);
+      parts.takeSnapshot().take(found, name, automatic, remark);
     } catch (ImageInUseException e) {
       Path file = found.site().file(Layers.active(parts.context(), found.disk()));
       try (Runner runner = parts.runners().holding(file, e)) {
         LiveDisk disk = LiveDisk.of(parts.context(), runner, found);
-        parts.takeLive().takeOne(runner, disk, name, automatic);
+        parts.takeLive().takeOne(runner, disk, name, automatic, remark);
       }
     }
   }

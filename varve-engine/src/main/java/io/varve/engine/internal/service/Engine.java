@@ -54,7 +54,8 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
     this.isView = isView;
     this.pools = new PoolsImpl(parts);
     this.disks = new DisksImpl(parts);
-    this.snapshots = new SnapshotsImpl(parts);
+    SnapshotsImpl snapshotsImpl = new SnapshotsImpl(parts);
+    this.snapshots = snapshotsImpl;
     this.clones = new ClonesImpl(parts);
     this.data = new DataImpl(parts);
     this.diffs = new DiffsImpl(parts);
@@ -64,7 +65,9 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
     VmsImpl vmsImpl = new VmsImpl(parts);
     this.vms = vmsImpl;
     this.guests = new GuestHostImpl(parts, vmsImpl);
-    EngineServices services = new EngineServices(disks, snapshots, clones, diffs, vms);
+    EngineServices services =
+        new EngineServices(
+            disks, snapshots, clones, diffs, vms, snapshotsImpl::take, vmsImpl::take);
     this.schedules = new SchedulesImpl(context, services);
     this.copies = new CopiesImpl(parts, services, schedules);
     this.host = new DiskHostImpl(parts);

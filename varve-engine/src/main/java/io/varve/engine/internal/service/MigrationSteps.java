@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.internal.metadata.MigrationStep;
+import io.varve.engine.internal.upgrade.UpkeepFileMigration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -12,6 +13,7 @@ final class MigrationSteps {
   static List<MigrationStep> all() {
     List<MigrationStep> steps = new ArrayList<>();
     steps.add(new AttachmentMigration());
+    steps.add(new UpkeepFileMigration());
     return steps;
   }
 }

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.copies.ReplicaHolds;
 import io.varve.engine.internal.doctor.Holds;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
@@ -29,6 +30,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.HoldView;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.policy.Verb;
@@ -62,6 +64,18 @@ final class SnapshotsImpl implements Snapshots {
 
   @Override
   public SnapshotView create(DiskAddress disk, String name, SnapshotKindChoice choice) {
+    return take(disk, name, choice, PendingRemark.NONE);
+  }
+
+  @Override
+  public SnapshotView create(
+      DiskAddress disk, String name, SnapshotKindChoice choice, SnapshotRemark remark) {
+    return take(
+        disk, name, choice, PendingRemark.of(remark, parts.context().config().clock().instant()));
+  }
+
+  SnapshotView take(
+      DiskAddress disk, String name, SnapshotKindChoice choice, PendingRemark remark) {
     Names.check("snapshot", name);
     return parts
         .verbs()
@@ -76,9 +90,9 @@ final class SnapshotsImpl implements Snapshots {
               names.require(found, name);
               Room.requireForLayer(parts.context(), found.site());
               if (kind == SnapshotKind.STORAGE) {
-                taking.take(found, name);
+                taking.take(found, name, remark);
               } else {
-                compute.create(found, name);
+                compute.create(found, name, remark);
               }
               return parts.snapshotViews().show(again(found, disk), disk.at(name));
             });

@@ -155,6 +155,7 @@ final class VmClones {
         if (disk.writable() && found != null) {
           devices.put(disk.device(), found);
         } else if (disk.writable()) {
+          parts.runners().book().catalog().requirePools(name);
           disks.requireOutside(name, disk);
           left.add(disk.device());
         }

@@ -8,7 +8,6 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.notes.NotesFile;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -187,8 +186,7 @@ final class VmDeletes {
         Files.deleteIfExists(file);
       }
     }
-    NotesFile.ofHome(parts.context()).change(notes -> notes.remove(NotesFile.SCHEDULE, vm));
-    parts.runners().book().remove(vm);
+    parts.runners().book().catalog().forget(vm);
     return outcomes;
   }
 
@@ -232,12 +230,18 @@ final class VmDeletes {
         Resolver.Found found = disk.writable() ? disks.disk(disk) : null;
         if (found != null) {
           own.add(found);
-        } else if (disk.writable() && Files.exists(disk.file()) && !disks.isDeleted(disk)) {
+          continue;
+        }
+        if (disk.writable()) {
+          parts.runners().book().catalog().requirePools(entry.name());
+        }
+        if (disk.writable() && Files.exists(disk.file()) && !disks.isDeleted(disk)) {
           disks.requireOutside(entry.name(), disk);
         }
       }
       return own;
     } catch (VmGoneException _) {
+      parts.runners().book().catalog().requireComplete(entry.name());
       return disks.lastSeen(entry);
     }
   }

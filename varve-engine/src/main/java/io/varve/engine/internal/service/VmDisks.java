@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Definitions;
+import io.varve.engine.internal.vm.RecordedDisk;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.model.Consistency;
@@ -230,14 +231,18 @@ final class VmDisks {
     } catch (VmGoneException e) {
       return ofGone(parts.runners().book().require(vm), e);
     }
+    List<String> disks = inventory.inPools().stream().map(Resolver.Found::address).toList();
+    parts.runners().book().catalog().joinByDisks(vm, disks);
     List<Path> outside = new ArrayList<>();
     for (VmInventory.Local disk : inventory.local()) {
       if (disk.found() == null && disk.device().writable()) {
+        // The file may be a disk of a pool that this caller lacks.
+        parts.runners().book().catalog().requirePools(vm);
         requireOutside(vm, disk.device());
         outside.add(disk.device().file());
       }
     }
-    List<String> disks = inventory.inPools().stream().map(Resolver.Found::address).toList();
+
     if (disks.isEmpty() && !inventory.served().isEmpty()) {
       return now(guests.throughServer(parts.runners().book().require(vm), inventory.served()));
     }
@@ -259,6 +264,7 @@ final class VmDisks {
     if (!known.address().equals(entry.address())) {
       return now(known);
     }
+    parts.runners().book().catalog().requireComplete(known.name());
     if (known.lastSeen().isEmpty()) {
       throw gone;
     }
@@ -334,7 +340,7 @@ final class VmDisks {
   /// The disks that a VM had when it was last asked, as far as they are still there.
   List<Resolver.Found> lastSeen(VmBook.Entry vm) {
     List<Resolver.Found> disks = new ArrayList<>();
-    for (VmBook.Seen disk : vm.lastSeen()) {
+    for (RecordedDisk disk : vm.lastSeen()) {
       try {
         disks.add(had(vm.name(), disk));
       } catch (NotFoundException _) {
@@ -346,7 +352,7 @@ final class VmDisks {
 
   /// @throws NotFoundException if it was deleted or renamed, even if another disk has its name now:
   ///   the operation would cover only a part of the VM, or another VM's disk
-  private Resolver.Found had(String vm, VmBook.Seen disk) {
+  private Resolver.Found had(String vm, RecordedDisk disk) {
     Resolver.Found found = parts.resolver().disk(DiskAddress.parse(disk.address()));
     if (disk.id() != null && !disk.id().equals(found.disk().id())) {
       throw new NotFoundException(

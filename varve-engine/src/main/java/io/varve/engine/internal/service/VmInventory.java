@@ -171,8 +171,14 @@ record VmInventory(
                 disk.found == null
                     && disk.device.writable()
                     && (!Files.exists(disk.device.file()) || disks.isLayer(disk.device.file())));
+    List<String> addresses = inPools().stream().map(Resolver.Found::address).toList();
+    parts.runners().book().catalog().joinByDisks(vm, addresses);
+    boolean outside = local.stream().anyMatch(disk -> disk.found == null && disk.device.writable());
+    if (outside && parts.runners().book().catalog().unavailable(vm) != null) {
+      return;
+    }
     if (complete && (served.isEmpty() || !inPools().isEmpty())) {
-      parts.runners().book().saw(vm, inPools().stream().map(Resolver.Found::address).toList());
+      parts.runners().book().saw(vm, addresses);
     }
   }
 }

@@ -73,7 +73,8 @@ final class VmViews {
       throws IOException {
     List<Resolver.Found> last = disks.lastSeen(entry);
     List<VmDiskView> views = new ArrayList<>();
-    boolean off = gone && !last.isEmpty();
+    VarveException unavailable = parts.runners().book().catalog().unavailable(entry.name());
+    boolean off = gone && !last.isEmpty() && unavailable == null;
     for (Resolver.Found disk : last) {
       Path file = disk.site().file(Layers.active(parts.context(), disk.disk()));
       views.add(new VmDiskView("", file, disk.address()));
@@ -90,6 +91,7 @@ final class VmViews {
           Call.unfinished(entry.name()),
           Call.cure(entry.name()));
     }
+    VarveException why = gone && unavailable != null ? unavailable : problem;
     return new VmView(
         entry.name(),
         entry.address(),
@@ -97,7 +99,7 @@ final class VmViews {
         null,
         views,
         snapshots.of(last),
-        problem.reason(),
-        problem.cure().isEmpty() ? null : problem.cure());
+        why.reason(),
+        why.cure().isEmpty() ? null : why.cure());
   }
 }

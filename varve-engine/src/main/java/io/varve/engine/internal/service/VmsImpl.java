@@ -8,6 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -21,10 +22,12 @@ import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmCatalog;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
@@ -42,6 +45,7 @@ import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -87,16 +91,29 @@ final class VmsImpl implements Vms {
       disks.settle(name);
       disks.followToServer(name);
       VmView view = view(runners().book().require(name));
-      // A layer that is no disk belongs to a verb that is not finished yet.
-      if (view.disks().stream().noneMatch(d -> d.disk() == null && disks.isLayer(d.file()))) {
-        runners()
-            .book()
-            .saw(
-                name,
-                view.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).toList());
+      if (view.status() == VmStatus.UNREACHABLE
+          && view.disks().isEmpty()
+          && catalog().joinByName(name)) {
+        return view(runners().book().require(name));
+      }
+
+      // A file that is no disk may belong to an unfinished operation, or to an unavailable pool.
+      List<VmDiskView> outside = view.disks().stream().filter(disk -> disk.disk() == null).toList();
+      List<String> inPools =
+          view.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).toList();
+      catalog().joinByDisks(name, inPools);
+      boolean answered = view.program() != null;
+      if (answered
+          && outside.stream().noneMatch(disk -> disks.isLayer(disk.file()))
+          && (outside.isEmpty() || catalog().unavailable(name) == null)) {
+        runners().book().saw(name, inPools);
       }
       return view;
     });
+  }
+
+  private VmCatalog catalog() {
+    return runners().book().catalog();
   }
 
   @Override
@@ -105,6 +122,7 @@ final class VmsImpl implements Vms {
       for (VmBook.Entry entry : runners().book().all()) {
         disks.settle(entry.name());
       }
+      catalog().converge(null);
       return true;
     });
   }
@@ -112,7 +130,7 @@ final class VmsImpl implements Vms {
   @Override
   public void remove(String name) {
     Problems.guard(() -> {
-      runners().book().require(name);
+      runners().book().requireListed(name);
       disks.requireFinished(name);
       runners().book().remove(name);
       return true;
@@ -124,7 +142,7 @@ final class VmsImpl implements Vms {
     return Problems.guard(() -> {
       disks.settle(null);
       List<VmView> views = new ArrayList<>();
-      for (VmBook.Entry entry : runners().book().all()) {
+      for (VmBook.Entry entry : runners().book().listed()) {
         views.add(view(entry));
       }
       return views;
@@ -135,7 +153,7 @@ final class VmsImpl implements Vms {
   public VmView show(String name) {
     return Problems.guard(() -> {
       disks.settle(null);
-      return view(runners().book().require(name));
+      return view(runners().book().requireListed(name));
     });
   }
 
@@ -151,12 +169,37 @@ final class VmsImpl implements Vms {
   @Override
   public VmSnapshotOutcome snapshot(
       String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
-    Names.check("snapshot", snapshot);
-    return Problems.guard(() -> Call.asOneLook(() -> take(name, snapshot, spec, excluded)));
+    return take(name, snapshot, spec, excluded, PendingRemark.NONE);
   }
 
-  private VmSnapshotOutcome take(
-      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded)
+  @Override
+  public VmSnapshotOutcome snapshot(
+      String name,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      SnapshotRemark remark) {
+    Instant now = parts.context().config().clock().instant();
+    return take(name, snapshot, spec, excluded, PendingRemark.of(remark, now));
+  }
+
+  VmSnapshotOutcome take(
+      String name,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      PendingRemark remark) {
+    Names.check("snapshot", snapshot);
+    return Problems.guard(
+        () -> Call.asOneLook(() -> takeAll(name, snapshot, spec, excluded, remark)));
+  }
+
+  private VmSnapshotOutcome takeAll(
+      String name,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      PendingRemark remark)
       throws IOException {
     VmDisks.Own own = disks.of(name);
     List<DiskAddress> included =
@@ -201,24 +244,28 @@ final class VmsImpl implements Vms {
               List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
               sites.forEach(site -> Room.requireForLayer(parts.context(), site));
               if (inside) {
-                SwitchOutcome outcome = this.inside.take(name, found, snapshot, spec, own);
+                SwitchOutcome outcome = this.inside.take(name, found, snapshot, spec, own, remark);
                 return outcome(name, found, snapshot, own, outcome);
               }
               sites.forEach(site -> Policy.require(parts.context(), site, Verb.STORAGE_SNAPSHOT));
               SwitchOutcome outcome =
                   own.runs()
-                      ? takeLive(name, found, snapshot, spec)
-                      : takeAtRest(name, found, snapshot, own.atRest());
+                      ? takeLive(name, found, snapshot, spec, remark)
+                      : takeAtRest(name, found, snapshot, own.atRest(), remark);
               return outcome(name, found, snapshot, own, outcome);
             });
   }
 
   private SwitchOutcome takeLive(
-      String name, List<Resolver.Found> found, String snapshot, VmSnapshotSpec spec)
+      String name,
+      List<Resolver.Found> found,
+      String snapshot,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
       throws IOException {
     try (Runner runner = runners().connect(name)) {
       runners().book().sawFiles(name, runner.vm().files());
-      return parts.takeLive().take(runner, live(runner, found), snapshot, spec, true);
+      return parts.takeLive().take(runner, live(runner, found), snapshot, spec, true, remark);
     }
   }
 
@@ -231,9 +278,13 @@ final class VmsImpl implements Vms {
   }
 
   private SwitchOutcome takeAtRest(
-      String name, List<Resolver.Found> found, String snapshot, Consistency reached)
+      String name,
+      List<Resolver.Found> found,
+      String snapshot,
+      Consistency reached,
+      PendingRemark remark)
       throws IOException {
-    parts.takeSnapshot().takeAll(found, snapshot);
+    parts.takeSnapshot().takeAll(found, snapshot, remark);
     List<String> troubles = new StateNotes(parts).ofOff(name, found, snapshot, reached);
     return new SwitchOutcome(0, false, Duration.ZERO, troubles);
   }

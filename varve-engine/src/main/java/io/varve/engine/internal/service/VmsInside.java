@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.state.KeptState;
 import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.tree.FreeNames;
@@ -66,7 +67,12 @@ final class VmsInside {
 
   /// Takes a snapshot of each disk; the name is free. With memory, no other disk is written to.
   SwitchOutcome take(
-      String vm, List<Resolver.Found> disks, String name, VmSnapshotSpec spec, VmDisks.Own own)
+      String vm,
+      List<Resolver.Found> disks,
+      String name,
+      VmSnapshotSpec spec,
+      VmDisks.Own own,
+      PendingRemark remark)
       throws IOException {
     if (spec.memory()) {
       if (spec.quiesce()) {
@@ -80,14 +86,15 @@ final class VmsInside {
       Policy.require(parts.context(), disk.site(), Verb.COMPUTE_SNAPSHOT);
     }
     if (!own.runs()) {
-      return takeAtRest(vm, disks, name, own.atRest());
+      return takeAtRest(vm, disks, name, own.atRest(), remark);
     }
     try (Runner runner = parts.runners().connect(vm)) {
-      return take(runner, live(runner, disks), name, spec);
+      return take(runner, live(runner, disks), name, spec, remark);
     }
   }
 
-  private SwitchOutcome take(Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec)
+  private SwitchOutcome take(
+      Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec, PendingRemark remark)
       throws IOException {
     parts.runners().book().sawFiles(runner.name(), runner.vm().files());
     SwitchOutcome outcome =
@@ -98,6 +105,7 @@ final class VmsInside {
                 disks,
                 name,
                 spec.quiesce(),
+                remark,
                 (inside, open) ->
                     spec.memory()
                         ? inside.takeWithMemory(open, name)
@@ -111,8 +119,9 @@ final class VmsInside {
   }
 
   private SwitchOutcome takeAtRest(
-      String vm, List<Resolver.Found> disks, String name, Consistency reached) throws IOException {
-    parts.takeInside().takeAtRest(disks, name);
+      String vm, List<Resolver.Found> disks, String name, Consistency reached, PendingRemark remark)
+      throws IOException {
+    parts.takeInside().takeAtRest(disks, name, remark);
     return new SwitchOutcome(0, false, Duration.ZERO, notes.ofOff(vm, disks, name, reached));
   }
 
@@ -145,7 +154,8 @@ final class VmsInside {
         warnings.addAll(FormerFiles.unplaced(places, state));
       }
       if (spec.keepAs() != null) {
-        warnings.addAll(takeAtRest(vm, disks, spec.keepAs(), own.atRest()).troubles());
+        warnings.addAll(
+            takeAtRest(vm, disks, spec.keepAs(), own.atRest(), PendingRemark.NONE).troubles());
       }
       parts.revertInside().revert(disks, name, files);
       return warnings;
@@ -161,7 +171,12 @@ final class VmsInside {
       List<LiveDisk> live = live(runner, saved.disks());
       if (spec.keepAs() != null) {
         warnings.addAll(
-            take(runner, live, spec.keepAs(), new VmSnapshotSpec(false, !spec.restart()))
+            take(
+                    runner,
+                    live,
+                    spec.keepAs(),
+                    new VmSnapshotSpec(false, !spec.restart()),
+                    PendingRemark.NONE)
                 .troubles());
       }
       if (spec.restart()) {

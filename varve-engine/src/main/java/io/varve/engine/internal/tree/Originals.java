@@ -5,15 +5,14 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.notes.Note;
-import io.varve.engine.internal.notes.NotesFile;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
-import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Tells disks from the copies that they have in other pools of this home. So a short name in a
@@ -25,8 +24,8 @@ final class Originals {
   static List<Resolver.Found> of(Context context, List<Resolver.Found> named) {
     Set<String> copies = new HashSet<>();
     for (Resolver.Found each : named) {
-      for (Note copy : copiesOf(context, each)) {
-        String to = copy.text("to");
+      for (ReplicationRow copy : copiesOf(context, each)) {
+        String to = copy.destination();
         copies.add(to.contains("/") ? to : to + "/" + each.disk().name());
       }
     }
@@ -40,21 +39,18 @@ final class Originals {
     if (pools.size() < 2) {
       return null;
     }
-    String source;
+    SourceId source;
     try {
       source =
-          new NotesFile(context, disk.site())
-              .read()
-              .get(NotesFile.REPLICA, disk.disk().id())
-              .text("source");
-    } catch (IOException | VarveException e) {
+          context.read(tx -> ReplicaRow.of(tx, disk.disk())).map(ReplicaRow::source).orElse(null);
+    } catch (VarveException e) {
       context.warn("could not check whether " + disk.address() + " is a replica", e);
       return null;
     }
+
     for (PoolRow pool : pools) {
-      if (source.startsWith(pool.id() + "/")) {
-        UUID id = Note.uuid(source.substring(source.indexOf('/') + 1));
-        DiskRow original = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
+      if (source != null && source.pool().equals(pool.id())) {
+        DiskRow original = context.read(tx -> tx.disk(source.disk())).orElse(null);
         boolean gone =
             original == null
                 || isRenamed(context, new Resolver.Found(new PoolSite(pool), original), disk);
@@ -70,18 +66,16 @@ final class Originals {
     String name = replica.disk().name();
     return !original.disk().name().equals(name)
         && copiesOf(context, original).stream()
-            .anyMatch(note ->
-                note.text("to").equals(replica.site().row().name())
-                    && note.text("name").equals(name));
+            .anyMatch(row ->
+                row.destination().equals(replica.site().row().name()) && row.name().equals(name));
   }
 
-  private static List<Note> copiesOf(Context context, Resolver.Found disk) {
+  private static List<ReplicationRow> copiesOf(Context context, Resolver.Found disk) {
     try {
-      return new NotesFile(context, disk.site())
-          .read().all(NotesFile.COPY).stream()
-              .filter(note -> disk.disk().id().equals(Note.uuid(note.text("disk"))))
-              .toList();
-    } catch (IOException | VarveException _) {
+      return context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
+          .filter(row -> row.disk().equals(disk.disk().id()))
+          .toList();
+    } catch (VarveException _) {
       // The name stays ambiguous, and the caller is asked which disk is meant.
       return List.of();
     }

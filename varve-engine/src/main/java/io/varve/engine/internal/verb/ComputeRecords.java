@@ -4,6 +4,7 @@ package io.varve.engine.internal.verb;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.SnapshotKind;
@@ -20,7 +21,8 @@ final class ComputeRecords {
   private ComputeRecords() {}
 
   /// That snapshot was made.
-  static Consumer<CatalogTx> created(UUID id, NewImage image, InternalSnapshot made) {
+  static Consumer<CatalogTx> created(
+      UUID id, NewImage image, InternalSnapshot made, @Nullable String remark) {
     return tx -> {
       DiskRow disk = Layers.requireDisk(tx, id);
       List<SnapshotRow> known = tx.snapshots(id);
@@ -42,6 +44,7 @@ final class ComputeRecords {
               allKnown || disk.computeParent() != null,
               made.takenAt().toEpochMilli()));
       tx.update(disk.withComputeParent(made.id()));
+      PendingRemark.commit(tx, remark, disk, ComputeSnapshots.idOf(disk, made), made.name());
     };
   }
 

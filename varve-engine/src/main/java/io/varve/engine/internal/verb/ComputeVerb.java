@@ -6,6 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -57,7 +58,8 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
       @Nullable String taken,
       long when,
       String file,
-      UUID layer) {
+      UUID layer,
+      @Nullable String remark) {
     private Optional<InternalSnapshot> in(List<InternalSnapshot> all) {
       return all.stream()
           .filter(s -> s.name().equals(name) && (internal == null || s.id().equals(internal)))
@@ -83,18 +85,18 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
   }
 
   /// Takes one, under the family's lock; the name is free.
-  public void create(Resolver.Found found, String name) throws IOException {
-    change(found, CREATE, name, null);
+  public void create(Resolver.Found found, String name, PendingRemark remark) throws IOException {
+    change(found, CREATE, name, null, remark);
   }
 
   /// Makes the disk what it was at the snapshot, under the family's lock.
   public void apply(Resolver.Found found, InternalSnapshot snapshot) throws IOException {
-    change(found, APPLY, snapshot.name(), snapshot);
+    change(found, APPLY, snapshot.name(), snapshot, PendingRemark.NONE);
   }
 
   /// Deletes one, under the family's lock.
   public DeleteOutcome delete(Resolver.Found found, InternalSnapshot snapshot) throws IOException {
-    Changed changed = change(found, DELETE, snapshot.name(), snapshot);
+    Changed changed = change(found, DELETE, snapshot.name(), snapshot, PendingRemark.NONE);
     List<String> notes =
         changed.punches
             ? List.of()
@@ -115,7 +117,11 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
   }
 
   private Changed change(
-      Resolver.Found found, String operation, String name, @Nullable InternalSnapshot snapshot)
+      Resolver.Found found,
+      String operation,
+      String name,
+      @Nullable InternalSnapshot snapshot,
+      PendingRemark remark)
       throws IOException {
     LayerRow active = Layers.active(context, found.disk());
     PoolSite site = found.site();
@@ -136,7 +142,8 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
             snapshot == null ? null : snapshot.takenAt().toString(),
             context.now(),
             active.file(),
-            active.id());
+            active.id(),
+            remark.encode());
     List<Changed> changed = new ArrayList<>();
     run(
         site,
@@ -184,7 +191,7 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
     steps.commit(() -> {
       NewImage image = NewImage.of(file);
       return switch (it.operation) {
-        case CREATE -> ComputeRecords.created(it.disk, image, image.named(it.name));
+        case CREATE -> ComputeRecords.created(it.disk, image, image.named(it.name), it.remark);
         case APPLY -> ComputeRecords.applied(it.disk, image, it.in(image.inside()).orElseThrow());
         default -> tx -> ComputeRecords.deleted(tx, it.disk, String.valueOf(it.internal), it.name);
       };

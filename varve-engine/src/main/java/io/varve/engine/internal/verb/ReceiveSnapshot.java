@@ -4,10 +4,12 @@ package io.varve.engine.internal.verb;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -42,7 +44,8 @@ import org.jspecify.annotations.Nullable;
 /// new files, and they go.
 public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> {
   /// @param active the layer that takes the writes of a new disk
-  record Received(UUID disk, UUID layer, @Nullable UUID active, long when) {
+  record Received(
+      UUID disk, UUID layer, @Nullable UUID active, long when, @Nullable String remark) {
     private List<UUID> layers() {
       return active == null ? List.of(layer) : List.of(layer, active);
     }
@@ -75,7 +78,8 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
       UUID snapshot,
       String name,
       UUID origin,
-      Qcow2CreateOptions options) {
+      Qcow2CreateOptions options,
+      PendingRemark remark) {
     boolean newDisk() {
       return base == null;
     }
@@ -115,7 +119,8 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
       throws IOException {
     UUID family = plan.family();
     UUID active = plan.newDisk() ? plan.disk.activeLayer() : null;
-    Received it = new Received(plan.disk.id(), plan.layer, active, context.now());
+    Received it =
+        new Received(plan.disk.id(), plan.layer, active, context.now(), plan.remark.encode());
     verbs.inPool(
         plan.site,
         family,
@@ -146,6 +151,7 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
         return tx -> {
           check.run(tx);
           made.insert(tx, site, steps.family());
+          commitRemark(tx, it);
         };
       });
       return;
@@ -158,8 +164,14 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
           return tx -> {
             check.run(tx);
             made.insert(tx, site, Layers.requireDisk(tx, it.disk).family());
+            commitRemark(tx, it);
           };
         });
+  }
+
+  private static void commitRemark(CatalogTx tx, Received it) {
+    SnapshotRow row = tx.snapshotOfLayer(it.layer).orElseThrow();
+    PendingRemark.commit(tx, it.remark, Layers.requireDisk(tx, it.disk), row.id(), row.name());
   }
 
   private static void publish(Plan plan) throws IOException {

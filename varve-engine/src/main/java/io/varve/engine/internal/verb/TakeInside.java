@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Group;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.Layers;
@@ -41,7 +42,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
       UUID layer,
       String name,
       boolean quiesce,
-      @Nullable String vm) {}
+      @Nullable String vm,
+      @Nullable String remark) {}
 
   private final Runners runners;
 
@@ -60,14 +62,19 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   ///
   /// @param quiesce the order freezes the guest
   public SwitchOutcome take(
-      Runner runner, List<LiveDisk> disks, String name, boolean quiesce, Order order)
+      Runner runner,
+      List<LiveDisk> disks,
+      String name,
+      boolean quiesce,
+      PendingRemark remark,
+      Order order)
       throws IOException {
     // A refusal leaves nothing in the journal.
     InsideSnapshots inside = runner.vm().inside();
     List<SwitchOutcome> outcome = new ArrayList<>();
     runAll(
         this,
-        parts(disks.stream().map(LiveDisk::found).toList(), name, quiesce, runner.name()),
+        parts(disks.stream().map(LiveDisk::found).toList(), name, quiesce, runner.name(), remark),
         first ->
             first
                 .onFailure(runner::close)
@@ -76,7 +83,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   }
 
   /// Takes them of disks at rest, under the locks of all families; the name is free on each disk.
-  public void takeAtRest(List<Resolver.Found> disks, String name) throws IOException {
+  public void takeAtRest(List<Resolver.Found> disks, String name, PendingRemark remark)
+      throws IOException {
     for (Resolver.Found found : disks) {
       // A refusal because of a running VM leaves nothing in the journal.
       LayerFiles.claim(found.site().file(Layers.active(context, found.disk()))).close();
@@ -84,7 +92,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
     Instant when = Instant.ofEpochMilli(context.now());
     runAll(
         this,
-        parts(disks, name, false, null),
+        parts(disks, name, false, null, remark),
         first ->
             first.step(
                 "change",
@@ -104,7 +112,11 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   }
 
   private List<Journal.Part> parts(
-      List<Resolver.Found> disks, String name, boolean quiesce, @Nullable String vm) {
+      List<Resolver.Found> disks,
+      String name,
+      boolean quiesce,
+      @Nullable String vm,
+      PendingRemark remark) {
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
     for (Resolver.Found found : disks) {
@@ -113,7 +125,15 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
           part(
               found.site(),
               found.disk().family(),
-              new Taken(found.disk().id(), group, active.file(), active.id(), name, quiesce, vm)));
+              new Taken(
+                  found.disk().id(),
+                  group,
+                  active.file(),
+                  active.id(),
+                  name,
+                  quiesce,
+                  vm,
+                  remark.encode())));
     }
     return parts;
   }
@@ -136,7 +156,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
                 && image.find(it.name).isPresent())
         .commit(() -> {
           NewImage now = image.look();
-          return ComputeRecords.created(it.disk, now, now.named(it.name));
+          return ComputeRecords.created(it.disk, now, now.named(it.name), it.remark);
         });
   }
 

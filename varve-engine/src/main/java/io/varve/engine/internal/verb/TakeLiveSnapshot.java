@@ -5,6 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Freezing;
@@ -61,10 +62,12 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       String vm,
       String device,
       boolean quiesce,
-      boolean memory) {
+      boolean memory,
+      @Nullable String remark) {
     /// The same as of a disk at rest.
     private TakeSnapshot.Taken atRest() {
-      return new TakeSnapshot.Taken(disk, layer, next, snapshot, name, automatic, when, group);
+      return new TakeSnapshot.Taken(
+          disk, layer, next, snapshot, name, automatic, when, group, remark);
     }
   }
 
@@ -98,17 +101,23 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
   ///
   /// @param whole true if these are all disks of the VM that lie in pools
   public SwitchOutcome take(
-      Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec, boolean whole)
+      Runner runner,
+      List<LiveDisk> disks,
+      String name,
+      VmSnapshotSpec spec,
+      boolean whole,
+      PendingRemark remark)
       throws IOException {
-    return take(runner, disks, name, spec, whole, false);
+    return take(runner, disks, name, spec, whole, false, remark);
   }
 
   /// Takes one of a single disk of a VM.
   ///
   /// @param automatic Varve needs it for something else
-  public void takeOne(Runner runner, LiveDisk disk, String name, boolean automatic)
+  public void takeOne(
+      Runner runner, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
       throws IOException {
-    take(runner, List.of(disk), name, VmSnapshotSpec.PLAIN, false, automatic);
+    take(runner, List.of(disk), name, VmSnapshotSpec.PLAIN, false, automatic, remark);
   }
 
   private SwitchOutcome take(
@@ -117,12 +126,13 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       String name,
       VmSnapshotSpec spec,
       boolean whole,
-      boolean automatic)
+      boolean automatic,
+      PendingRemark remark)
       throws IOException {
     List<Ready> ready = ready(runner, disks);
     // Of such a snapshot there is nothing to note but that the server had the disk open.
     UUID state = automatic && runner.isServer() ? null : context.newId();
-    List<Taken> all = taken(runner, ready, name, spec, state, automatic);
+    List<Taken> all = taken(runner, ready, name, spec, state, automatic, remark);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
       parts.add(part(ready.get(i).site(), disks.get(i).found().disk().family(), all.get(i)));
@@ -199,7 +209,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       String name,
       VmSnapshotSpec spec,
       @Nullable UUID state,
-      boolean automatic) {
+      boolean automatic,
+      PendingRemark remark) {
     String group =
         LiveGroup.Member.encode(
             ready.stream()
@@ -221,7 +232,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
                 runner.name(),
                 each.disk.open().device(),
                 spec.quiesce(),
-                spec.memory()))
+                spec.memory(),
+                remark.encode()))
         .toList();
   }
 

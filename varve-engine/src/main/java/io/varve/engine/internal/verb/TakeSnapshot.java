@@ -9,6 +9,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.ListedVerb;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -48,6 +49,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   /// @param layer that becomes the snapshot
   /// @param next that takes the writes from then on
   /// @param group all disks of the verb as [LiveGroup] has them, null for one disk
+  /// @param remark see [PendingRemark#encode]
   record Taken(
       UUID disk,
       UUID layer,
@@ -56,9 +58,10 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       String name,
       boolean automatic,
       long when,
-      @Nullable String group) {
+      @Nullable String group,
+      @Nullable String remark) {
     private Taken with(String all) {
-      return new Taken(disk, layer, next, snapshot, name, automatic, when, all);
+      return new Taken(disk, layer, next, snapshot, name, automatic, when, all, remark);
     }
 
     VarveIdentity label(VarveIdentity own) {
@@ -91,7 +94,11 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   }
 
   private <T> T ready(
-      Resolver.Found found, String name, boolean automatic, Served.Work<Ready, T> taking)
+      Resolver.Found found,
+      String name,
+      boolean automatic,
+      PendingRemark remark,
+      Served.Work<Ready, T> taking)
       throws IOException {
     PoolSite site = found.site();
     LayerRow active = Layers.active(context, found.disk());
@@ -109,17 +116,20 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
                   name,
                   automatic,
                   Math.max(context.now(), active.createdMillis() + 1),
-                  null);
+                  null,
+                  remark.encode());
           return taking.run(new Ready(found, layer, standing, taken));
         });
   }
 
   /// Takes it, under the family's lock; the name is free. Returns the id of the snapshot.
-  public UUID take(Resolver.Found found, String name, boolean automatic) throws IOException {
+  public UUID take(Resolver.Found found, String name, boolean automatic, PendingRemark remark)
+      throws IOException {
     return ready(
         found,
         name,
         automatic,
+        remark,
         ready -> {
           run(
               found.site(),
@@ -134,20 +144,23 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   }
 
   /// Takes one of each disk, under the locks of all their families: all, or none. The name is free.
-  public void takeAll(List<Resolver.Found> disks, String name) throws IOException {
-    takeAll(disks, new ArrayList<>(), name);
+  public void takeAll(List<Resolver.Found> disks, String name, PendingRemark remark)
+      throws IOException {
+    takeAll(disks, new ArrayList<>(), name, remark);
   }
 
-  private boolean takeAll(List<Resolver.Found> disks, List<Ready> open, String name)
+  private boolean takeAll(
+      List<Resolver.Found> disks, List<Ready> open, String name, PendingRemark remark)
       throws IOException {
     if (open.size() < disks.size()) {
       return ready(
           disks.get(open.size()),
           name,
           false,
+          remark,
           ready -> {
             open.add(ready);
-            return takeAll(disks, open, name);
+            return takeAll(disks, open, name, remark);
           });
     }
     String group =
@@ -211,6 +224,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
     tx.insert(Layers.newActive(disk, it.next, active.id(), it.when));
     tx.update(disk.withActive(it.next, size));
     tx.insert(Layers.name(it.snapshot, disk.id(), it.name, active.id(), it.automatic, it.when));
+    PendingRemark.commit(tx, it.remark, disk, it.snapshot, it.name);
   }
 
   private static boolean isTaken(Steps steps, Taken it) throws IOException {

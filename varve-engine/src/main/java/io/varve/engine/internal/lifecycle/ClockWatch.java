@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.notes;
+package io.varve.engine.internal.lifecycle;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -24,9 +24,6 @@ public record ClockWatch(@Nullable Instant last, List<Jump> jumps) {
   private static final Duration DAY = Duration.ofDays(1);
   private static final Duration YEAR = Duration.ofDays(366);
   private static final Duration LONGEST_WAIT = Duration.ofDays(30);
-  private static final String KIND = "clock";
-  private static final String UPKEEP = "upkeep";
-  private static final String JUMP = "jump";
 
   /// A gap between two runs.
   ///
@@ -41,39 +38,6 @@ public record ClockWatch(@Nullable Instant last, List<Jump> jumps) {
     public Duration remaining() {
       return Duration.ofDays(Math.clamp(length().toDays() / 30, 1, LONGEST_WAIT.toDays()))
           .minus(waited);
-    }
-  }
-
-  public static ClockWatch of(Notes notes) {
-    Note clock = notes.get(KIND, UPKEEP);
-    Instant last = clock.time("last");
-    List<Jump> jumps = new ArrayList<>();
-    for (Note note : notes.all(JUMP)) {
-      Instant from = note.time("from");
-      Instant to = note.time("to");
-      if (from != null && to != null) {
-        jumps.add(new Jump(from, to, Duration.ofSeconds(note.number("waited", 0))));
-      }
-    }
-    // Earlier versions record only the last jump.
-    Instant from = clock.time("from");
-    Instant to = clock.time("to");
-    if (last != null && from != null && to != null) {
-      jumps.add(new Jump(from, to, Duration.between(to, last)));
-    }
-    return new ClockWatch(last, jumps);
-  }
-
-  public void store(Notes notes) {
-    notes.put(Note.of(KIND, UPKEEP).with("last", last));
-    notes.all(JUMP).forEach(note -> notes.remove(JUMP, note.id()));
-    for (int i = 0; i < jumps.size(); i++) {
-      Jump jump = jumps.get(i);
-      notes.put(
-          Note.of(JUMP, i)
-              .with("from", jump.from)
-              .with("to", jump.to)
-              .with("waited", jump.waited.toSeconds()));
     }
   }
 

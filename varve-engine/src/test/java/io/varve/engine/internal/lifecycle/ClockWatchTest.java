@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.notes;
+package io.varve.engine.internal.lifecycle;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -45,18 +45,6 @@ class ClockWatchTest {
     ClockWatch right = begun.at(day(3000)).at(day(0.1));
     assertThat(right).isEqualTo(new ClockWatch(day(0.1), List.of()));
     assertThat(runs(right, day(0.1), day(3)).doubts(day(2))).isFalse();
-  }
-
-  @Test
-  void readsTheJumpThatAnEarlierVersionRecorded() {
-    Notes notes =
-        Notes.parse(
-            "varve-upkeep 1\nclock upkeep last=%s from=%s to=%s\n"
-                .formatted(day(30.5), START, day(30)));
-    ClockWatch clock = ClockWatch.of(notes);
-    assertThat(clock.doubts(day(2))).isTrue();
-    clock.store(notes);
-    assertThat(ClockWatch.of(Notes.parse(notes.text()))).isEqualTo(clock);
   }
 
   /// Run by hand once a week, each run is a leap.

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.copies;
+package io.varve.engine.internal.lifecycle;
 
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.catalog.DiskRow;
 import java.util.UUID;
 
 /// Identifies a source disk to the receiver. It survives renames. A disk that is deleted and
 /// recreated has the same pool and a new disk id.
-record SourceId(UUID pool, UUID disk) {
-  static SourceId of(Resolver.Found found) {
-    return new SourceId(found.site().row().id(), found.disk().id());
+public record SourceId(UUID pool, UUID disk) {
+  public static SourceId of(DiskRow disk) {
+    return new SourceId(disk.pool(), disk.id());
   }
 
   /// @throws IllegalArgumentException if the text is not `POOL_ID/DISK_ID`
-  static SourceId parse(String text) {
+  public static SourceId parse(String text) {
     int slash = text.indexOf('/');
     return new SourceId(
         UUID.fromString(text.substring(0, Math.max(0, slash))),
@@ -20,7 +20,7 @@ record SourceId(UUID pool, UUID disk) {
   }
 
   /// True for two disks of one pool, and for one disk whose pool was created again.
-  boolean isSameSender(SourceId other) {
+  public boolean isSameSender(SourceId other) {
     return pool.equals(other.pool) || disk.equals(other.disk);
   }
 

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.lifecycle;
+
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.model.SnapshotRemark;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The rows that commit in the same transaction as a new snapshot. They travel in the operation's
+/// journal entry, so recovery commits them too.
+///
+/// Immutable.
+public final class PendingRemark {
+  /// The name of the journal field that holds [#encode].
+  public static final String FIELD = "remark";
+
+  public static final PendingRemark NONE = new PendingRemark(new Args());
+
+  private static final String DESCRIPTION = "description";
+  private static final String EXPIRES = "expires";
+  private static final String ORIGIN = "origin";
+  private static final String TAKEN = "taken";
+  private static final String VM = "vm";
+  private static final String VM_DISKS = "vm-disks";
+  private static final String REPLICA_OF = "replica-of";
+
+  private final Args values;
+
+  private PendingRemark(Args values) {
+    this.values = values;
+  }
+
+  /// A user's description and expiry time.
+  ///
+  /// @throws InvalidRequestException if the description is invalid or the time has passed
+  public static PendingRemark of(SnapshotRemark remark, Instant now) {
+    Names.checkText("description", remark.text());
+    Instant expires = remark.expires();
+    if (expires != null && !expires.isAfter(now)) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "a new snapshot cannot expire at " + expires + ": that time has passed",
+          "Give a later time.");
+    }
+    if (remark.scheduled()) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "only a schedule can take a scheduled snapshot",
+          "Give the snapshot an expiry time instead.");
+    }
+
+    return new PendingRemark(
+        new Args()
+            .with(DESCRIPTION, remark.text().isBlank() ? null : remark.text().strip())
+            .with(EXPIRES, expires));
+  }
+
+  /// Marks a snapshot as scheduled, and records the run of its disk's schedule.
+  ///
+  /// @param vmDisks the disks that the schedule of `vm` manages
+  public static PendingRemark scheduled(Instant run, String vm, List<UUID> vmDisks) {
+    return new PendingRemark(
+        new Args()
+            .with(ORIGIN, RemarkRow.Origin.SCHEDULE)
+            .with(TAKEN, run.toEpochMilli())
+            .with(VM, vm)
+            .withList(VM_DISKS, vmDisks));
+  }
+
+  /// Marks a snapshot that is taken only to be replicated.
+  public static PendingRemark forReplication() {
+    return new PendingRemark(new Args().with(ORIGIN, RemarkRow.Origin.REPLICATION));
+  }
+
+  /// Records the disk as a replica.
+  ///
+  /// @param source null for an older sender
+  /// @param automatic when the sender took the snapshot, if it did so automatically
+  public static PendingRemark received(@Nullable SourceId source, @Nullable Instant automatic) {
+    return new PendingRemark(
+        new Args()
+            .with(REPLICA_OF, source == null ? "" : source)
+            .with(ORIGIN, automatic == null ? null : RemarkRow.Origin.SCHEDULE)
+            .with(TAKEN, StoredValues.millis(automatic)));
+  }
+
+  /// The value for the journal; null if there is nothing to commit.
+  public @Nullable String encode() {
+    String text = values.encode();
+    return text.isEmpty() ? null : text;
+  }
+
+  /// Writes the rows, in the transaction that inserts the snapshot.
+  ///
+  /// @param encoded from [#encode]
+  public static void commit(
+      CatalogTx tx, @Nullable String encoded, DiskRow disk, UUID snapshot, String name) {
+    if (encoded == null) {
+      return;
+    }
+
+    Args values = Args.decode(encoded);
+    RemarkRow.Mark mark = mark(tx, values, disk, name);
+    String description = Objects.requireNonNullElse(values.textOrNull(DESCRIPTION), "");
+    new RemarkRow(snapshot, disk.id(), description, values.textOrNull(EXPIRES), mark)
+        .store(tx, disk.pool());
+
+    String source = values.textOrNull(REPLICA_OF);
+    if (source != null) {
+      ReplicaRow.update(tx, disk, source.isEmpty() ? null : SourceId.parse(source), null);
+    } else if (mark.taken() != null) {
+      ScheduleRunRow.ROWS.in(tx, disk.pool()).put(new ScheduleRunRow(disk.id(), mark.taken()));
+    }
+  }
+
+  private static RemarkRow.Mark mark(CatalogTx tx, Args values, DiskRow disk, String name) {
+    RemarkRow.Origin origin = RemarkRow.Origin.of(String.valueOf(values.textOrNull(ORIGIN)));
+    return switch (origin) {
+      case USER -> RemarkRow.Mark.NONE;
+      case REPLICATION -> new RemarkRow.Mark(origin, name, null, 0, "");
+      case SCHEDULE -> {
+        String vm = values.textOrNull(VM);
+        yield new RemarkRow.Mark(
+            origin,
+            name,
+            Instant.ofEpochMilli(values.number(TAKEN)),
+            RemarkRow.nextSequence(tx, disk.pool()),
+            vm != null && values.ids(VM_DISKS).contains(disk.id()) ? vm : "");
+      }
+    };
+  }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.lifecycle;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.row.RowType;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The sender's state of one replica.
+///
+/// @param destination a label for messages and lookups. Varve connects only to a destination that
+///   the user gives or that the home follows
+/// @param followed some home updates the replica during upkeep
+/// @param name the replica's name; empty if unknown
+/// @param problem why the last attempt failed; empty if it succeeded
+public record ReplicationRow(
+    UUID disk,
+    String destination,
+    boolean followed,
+    String name,
+    Position position,
+    String problem) {
+  public static final RowType<ReplicationRow> ROWS =
+      RowType.<ReplicationRow>of(
+              "replication",
+              row -> key(row.disk, row.destination),
+              (row, out) ->
+                  out.id(row.disk)
+                      .text(row.destination)
+                      .flag(row.followed)
+                      .text(row.name)
+                      .id(row.position.base)
+                      .flag(row.position.pending)
+                      .texts(row.position.others.stream().map(UUID::toString).toList())
+                      .number(StoredValues.millis(row.position.time))
+                      .text(row.problem),
+              in ->
+                  new ReplicationRow(
+                      in.id(),
+                      StoredValues.printable(in.text()),
+                      in.flag(),
+                      StoredValues.printable(in.text()),
+                      new Position(
+                          in.idOrNull(),
+                          in.flag(),
+                          in.texts().stream().map(UUID::fromString).toList(),
+                          StoredValues.time(in.numberOrNull())),
+                      StoredValues.printable(in.text())))
+          .ownedBy(ReplicationRow::disk);
+
+  /// What the receiver has.
+  ///
+  /// @param base the snapshot that was sent last
+  /// @param pending the replica has not been moved to `base`
+  /// @param others the replicated snapshots that are not ancestors of `base`
+  /// @param time when this was last confirmed
+  public record Position(
+      @Nullable UUID base, boolean pending, List<UUID> others, @Nullable Instant time) {}
+
+  public static String key(UUID disk, String destination) {
+    return disk + " " + destination;
+  }
+
+  /// The state before anything was sent.
+  public static ReplicationRow empty(UUID disk, String destination) {
+    return new ReplicationRow(
+        disk, destination, false, "", new Position(null, false, List.of(), null), "");
+  }
+
+  /// The rows of a pool, without those of disks in the trash.
+  public static List<ReplicationRow> ofPool(CatalogTx tx, UUID pool) {
+    return ROWS.in(tx, pool).list().stream()
+        .filter(row -> tx.disk(row.disk).filter(disk -> disk.pool().equals(pool)).isPresent())
+        .toList();
+  }
+
+  public @Nullable UUID base() {
+    return position.base;
+  }
+
+  public ReplicationRow withFollowed(boolean changed) {
+    return new ReplicationRow(disk, destination, changed, name, position, problem);
+  }
+
+  public ReplicationRow withName(String changed) {
+    return new ReplicationRow(disk, destination, followed, changed, position, problem);
+  }
+
+  public ReplicationRow withPosition(Position changed) {
+    return new ReplicationRow(disk, destination, followed, name, changed, problem);
+  }
+
+  public ReplicationRow withProblem(String changed) {
+    return new ReplicationRow(disk, destination, followed, name, position, changed);
+  }
+}

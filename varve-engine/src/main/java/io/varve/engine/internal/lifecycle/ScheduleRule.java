@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.lifecycle;
+
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+
+/// The stored form of a schedule: `keep=24h,7d every=1h stop=90 quiesce=yes freeze-timeout=60`.
+///
+/// Rules are parsed on use, so one that this version cannot read stops only its own disks.
+public final class ScheduleRule {
+  private ScheduleRule() {}
+
+  public static String encode(Schedule schedule) {
+    Duration timeout = schedule.freezeTimeout();
+    return "keep=%s every=%s stop=%d%s%s"
+        .formatted(
+            schedule.keep(),
+            schedule.every(),
+            schedule.stopAt(),
+            schedule.quiesce() ? " quiesce=yes" : "",
+            timeout == null ? "" : " freeze-timeout=" + timeout.toSeconds());
+  }
+
+  /// @throws IllegalArgumentException if this version cannot read the rule
+  public static Schedule parse(String rule, ScheduleSubject subject) {
+    Map<String, String> values = new HashMap<>();
+    for (String word : StoredValues.printable(rule).split(" ", -1)) {
+      int equals = word.indexOf('=');
+      if (equals < 0) {
+        throw new IllegalArgumentException("'" + word + "' is not a setting");
+      }
+      values.put(word.substring(0, equals), word.substring(equals + 1));
+    }
+
+    String stop = values.get("stop");
+    String timeout = values.get("freeze-timeout");
+    return new Schedule(
+        subject,
+        Keep.parse(values.getOrDefault("keep", "")),
+        Cadence.parse(values.getOrDefault("every", "")),
+        stop == null ? Schedule.USUAL_STOP : Integer.parseInt(stop),
+        "yes".equals(values.get("quiesce")),
+        timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)));
+  }
+}
