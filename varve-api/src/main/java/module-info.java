@@ -14,7 +14,19 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.clone to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.copy to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.data to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.disk to
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
@@ -31,6 +43,10 @@ open module io.varve.api {
       io.varve.ops,
       io.varve.server;
   exports io.varve.api.export to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.files to
       io.varve.cli,
       io.varve.ops,
       io.varve.server;

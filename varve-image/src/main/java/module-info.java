@@ -14,6 +14,7 @@ module io.varve.image {
   exports io.varve.image.device to
       io.varve.img,
       io.varve.nbd,
+      io.varve.ops,
       io.varve.server;
   exports io.varve.image.diff;
   exports io.varve.image.chain.map;
@@ -35,6 +36,7 @@ module io.varve.image {
   exports io.varve.image.words to
       io.varve.img,
       io.varve.engine,
+      io.varve.ops,
       io.varve.server,
       io.varve.vm,
       io.varve.cli;

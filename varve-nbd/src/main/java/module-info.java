@@ -13,5 +13,6 @@ module io.varve.nbd {
   exports io.varve.nbd;
   exports io.varve.nbd.part to
       io.varve.img,
+      io.varve.ops,
       io.varve.server;
 }

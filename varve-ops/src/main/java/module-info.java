@@ -8,6 +8,7 @@ module io.varve.ops {
   requires static transitive org.jspecify;
   requires transitive io.varve.api;
   requires transitive io.varve.engine;
+  requires io.varve.nbd;
   requires transitive tools.jackson.databind;
 
   exports io.varve.ops to
@@ -20,9 +21,13 @@ module io.varve.ops {
   exports io.varve.ops.copy to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.disk to
+      io.varve.cli;
   exports io.varve.ops.dispatch to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.io to
+      io.varve.cli;
   exports io.varve.ops.job to
       io.varve.cli,
       io.varve.server;

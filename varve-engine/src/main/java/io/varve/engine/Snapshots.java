@@ -75,6 +75,11 @@ public interface Snapshots {
   /// What [#delete(List)] would do, without doing anything. May be asked while VMs run.
   DeletePreview preview(List<DiskAddress> snapshots);
 
+  /// Throws what [#delete(List, Duration)] would refuse with, and changes nothing.
+  default void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
+    preview(snapshots);
+  }
+
   /// Divides snapshots into the groups whose disks share layers. [#delete(List)] and [#preview]
   /// take one group, and the figures of different groups add up. The addresses that are returned
   /// name their pools and have no duplicates.

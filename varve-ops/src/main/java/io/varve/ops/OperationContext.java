@@ -3,6 +3,7 @@ package io.varve.ops;
 
 import io.varve.api.Problem;
 import io.varve.engine.Varve;
+import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
@@ -12,6 +13,12 @@ import org.jspecify.annotations.Nullable;
 /// Everything that a handler may use for one request.
 public interface OperationContext {
   Caller caller();
+
+  /// The standard input of a caller in this process.
+  ///
+  /// @param cure what another caller should do instead
+  /// @throws io.varve.api.ApiException if there is none
+  InputStream input(String cure);
 
   /// The engine as this request sees it: it has only the caller's pools, and reports progress and
   /// warnings to this request. It is opened on first use, and must not be closed.

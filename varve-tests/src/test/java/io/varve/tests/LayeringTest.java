@@ -54,7 +54,7 @@ class LayeringTest {
           Map.entry("catalog", Set.of("image", "engine")),
           Map.entry("vm", Set.of("ffi", "image", "engine")),
           Map.entry("api", Set.of()),
-          Map.entry("ops", Set.of("ffi", "image", "engine", "api")),
+          Map.entry("ops", Set.of("ffi", "image", "nbd", "engine", "api")),
           Map.entry("server", Set.of("ffi", "image", "nbd", "engine", "api", "ops")),
           Map.entry("cli", Set.of("image", "img", "engine", "catalog", "api", "ops", "server")));
 

@@ -8,6 +8,6 @@ import org.jspecify.annotations.Nullable;
 @Doc("A hold, which protects a snapshot from deletion.")
 public record Hold(
     @Doc("The snapshot, as POOL/DISK@NAME.") String snapshot,
-    @Nullable String holder,
-    @Nullable String reason,
-    Instant since) {}
+    @Doc("Who placed it; null if only the file records the hold.") @Nullable String holder,
+    @Doc("Why it was placed.") @Nullable String reason,
+    @Doc("When it was placed.") Instant since) {}

@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.data.AppliedChanges;
+import io.varve.api.data.ApplyChanges;
+import io.varve.api.data.DataOperations;
 import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.model.ApplyOutcome;
-import io.varve.engine.model.ApplySpec;
-import java.io.BufferedInputStream;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.UUID;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -41,8 +36,6 @@ import picocli.CommandLine.Parameters;
       "  varve disk apply shop tuesday.vdiff --keep-as mine",
     })
 final class ApplyAction extends Action {
-  private static final int BUFFER = 1 << 16;
-
   @Parameters(
       index = "0",
       paramLabel = "DISK",
@@ -80,79 +73,52 @@ final class ApplyAction extends Action {
   @Option(names = "--stay", description = "add the snapshot, but do not move DISK to it")
   boolean stay;
 
-  /// A disk that is unchanged, or does not exist yet, has nothing to discard.
-  private static boolean isChanged(Session session, DiskAddress target) {
-    try {
-      session.varve().disks().finish(target);
-      return session.varve().disks().show(target).changedSince();
-    } catch (NotFoundException _) {
-      return false;
-    }
-  }
-
   @Override
   void run(Session session) throws Exception {
     DiskAddress target = DiskAddress.parseDisk(disk);
-    if (target.pool() == null) {
-      Target place = Target.orExisting(session.varve(), disk);
-      target = DiskAddress.disk(place.pool(), place.name());
-    }
-    String question = "Discards the changes to %s since its last snapshot.".formatted(disk);
-    if (discard && keepAs == null && isChanged(session, target) && !session.confirmed(question)) {
+    ApplyChanges request =
+        new ApplyChanges(
+            target.pool(),
+            target.disk(),
+            Objects.toString(file, null),
+            as,
+            base,
+            keepAs,
+            discard,
+            stay);
+    if (discard
+        && session.asks()
+        && session.call(DataOperations.PREVIEW_APPLY, request).discardsChanges()
+        && !session.confirmed(
+            "Discards the changes to %s since its last snapshot.".formatted(disk))) {
       return;
     }
-    ApplySpec spec = new ApplySpec(as, keepAs, discard, stay, baseName(target));
-    String pool = String.valueOf(target.pool());
-    Set<UUID> known = LeftJobs.before(session, pool);
-    ApplyOutcome outcome;
-    try (InputStream in = input(session)) {
-      outcome = session.varve().diffs().apply(target, in, spec);
-    }
-    List<UUID> jobs = LeftJobs.since(session, pool, known);
-    session.answer(Shapes.applied(outcome).with("jobs", Shapes.ids(jobs)), lines(session, outcome));
-  }
-
-  /// Accepts `DISK@SNAP` too, as other commands do.
-  private @Nullable String baseName(DiskAddress target) {
-    String word = base;
-    if (word == null) {
-      return null;
-    }
-    int at = word.indexOf('@');
-    boolean own =
-        at >= 0 && List.of("", target.disk(), target.toString()).contains(word.substring(0, at));
-    return own ? word.substring(at + 1) : word;
-  }
-
-  private InputStream input(Session session) throws IOException {
-    if (file != null) {
-      return new BufferedInputStream(Files.newInputStream(file), BUFFER);
-    }
-    if (session.terminal().tty().in()) {
+    if (file == null && session.terminal().tty().in()) {
       throw new UsageException(
           "standard input is a terminal, not a stream",
-          "write: varve snapshot diff ... --stream | varve disk apply %s".formatted(disk));
+          "write: varve snapshot diff ... --stream | varve disk apply " + disk);
     }
-    return new BufferedInputStream(session.terminal().in(), BUFFER);
+    AppliedChanges applied = session.call(DataOperations.APPLY, request);
+    session.answer(applied, lines(session, applied));
   }
 
-  private static List<String> lines(Session session, ApplyOutcome outcome) {
+  private static List<String> lines(Session session, AppliedChanges applied) {
     List<String> lines = new ArrayList<>();
     lines.add(
-        outcome.already()
-            ? "%s: exists already, nothing was written".formatted(outcome.snapshot())
+        applied.already()
+            ? "%s: exists already, nothing was written".formatted(applied.snapshot())
             : "%s: applied %s of data and %s of zeros%s"
                 .formatted(
-                    outcome.snapshot(),
-                    session.size(outcome.totals().dataBytes()),
-                    session.size(outcome.totals().zeroBytes()),
-                    outcome.verified() ? ", checksum verified" : ""));
-    lines.add(
-        outcome.moved()
-            ? "  the disk is on this snapshot now"
-            : "  the disk was not moved; to move it: varve snapshot revert " + outcome.snapshot());
-    if (outcome.moved()) {
-      lines.addAll(NewFile.lines(session, DiskAddress.parse(outcome.snapshot())));
+                    applied.snapshot(),
+                    session.size(applied.dataBytes()),
+                    session.size(applied.zeroBytes()),
+                    applied.verified() ? ", checksum verified" : ""));
+    if (applied.moved()) {
+      lines.add("  the disk is on this snapshot now");
+      lines.addAll(NewFile.lines(session, DiskAddress.parse(applied.snapshot())));
+    } else {
+      lines.add(
+          "  the disk was not moved; to move it: varve snapshot revert " + applied.snapshot());
     }
     return lines;
   }

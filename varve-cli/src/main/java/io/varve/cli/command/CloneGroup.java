@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.job.Job;
-import io.varve.cli.UsageException;
+import io.varve.api.clone.CloneOperations;
+import io.varve.api.clone.FastClone;
+import io.varve.api.clone.FastClones;
+import io.varve.api.clone.FullClone;
+import io.varve.api.clone.FullCloneResult;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskCopy;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.CloneOutcome;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.InstantClone;
-import io.varve.ops.job.JobResults;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -61,33 +62,32 @@ final class CloneGroup {
 
     @Override
     void run(Session session) {
-      long start = System.nanoTime();
       DiskAddress from = DiskAddress.parse(source);
       DiskAddress target = DiskAddress.parseDisk(name);
-      requireSamePool(session, from, target, "a fast clone is created", "create a full clone");
-      List<CloneOutcome> made =
-          session.varve().clones().fast(from, CloneNames.of(target.disk(), count));
-      Duration time = Elapsed.since(start);
-      session.answer(
-          Shapes.list("clones", made.stream().map(Shapes::copy).toList()),
-          lines(session, made, time));
+      FastClones made =
+          session.call(
+              from.snapshot() == null ? CloneOperations.FAST : CloneOperations.FAST_OF_SNAPSHOT,
+              new FastClone(
+                  from.pool(), from.disk(), from.snapshot(), target.disk(), count, target.pool()));
+      session.answer(made, lines(session, made.clones(), made.durationMicros()));
     }
 
-    private static List<String> lines(Session session, List<CloneOutcome> made, Duration time) {
-      CloneOutcome first = made.getFirst();
-      long bytes = made.stream().mapToLong(c -> c.disk().space().allocatedBytes()).sum();
+    private static List<String> lines(Session session, List<DiskCopy> made, long micros) {
+      DiskCopy first = made.getFirst();
+      String snapshot = Objects.requireNonNull(first.snapshot());
+      long bytes = made.stream().mapToLong(each -> each.disk().space().allocatedBytes()).sum();
       List<String> lines = new ArrayList<>();
       if (first.snapshotTaken()) {
-        lines.add("%s: snapshot taken for the clones".formatted(first.snapshot()));
-        lines.addAll(NewFile.lines(session, DiskAddress.parse(first.snapshot())));
+        lines.add(snapshot + ": snapshot taken for the clones");
+        lines.addAll(NewFile.lines(session, DiskAddress.parse(snapshot)));
       }
       if (made.size() == 1) {
         lines.add(
             "disk %s: fast clone of %s in %s, %s on the host"
                 .formatted(
                     first.disk().address(),
-                    first.snapshot(),
-                    Elapsed.human(time),
+                    snapshot,
+                    Elapsed.ofMicros(micros),
                     session.size(bytes)));
         lines.add("  " + first.disk().file());
         return lines;
@@ -95,15 +95,12 @@ final class CloneGroup {
       lines.add(
           "%d disks, %s to %s: fast clones of %s"
               .formatted(
-                  made.size(),
-                  first.disk().address(),
-                  made.getLast().disk().address(),
-                  first.snapshot()));
+                  made.size(), first.disk().address(), made.getLast().disk().address(), snapshot));
       lines.add(
           "  %s in total, %s each; %s on the host in total, %s each"
               .formatted(
-                  Elapsed.human(time),
-                  Elapsed.human(time.dividedBy(made.size())),
+                  Elapsed.ofMicros(micros),
+                  Elapsed.ofMicros(micros / made.size()),
                   session.size(bytes),
                   session.size(bytes / made.size())));
       return lines;
@@ -141,59 +138,32 @@ final class CloneGroup {
 
     @Override
     void run(Session session) {
-      DiskAddress target = DiskAddress.parseDisk(name);
-      if (instant) {
-        begin(session, target);
-        return;
-      }
-      long start = System.nanoTime();
-      CloneOutcome made =
-          session.varve().clones().full(DiskAddress.parse(source), target.disk(), target.pool());
-      DiskView disk = made.disk();
-      session.answer(
-          Shapes.copy(made),
-          "disk %s: full clone of %s in %s, %s on the host"
-              .formatted(
-                  disk.address(),
-                  source,
-                  Elapsed.human(Elapsed.since(start)),
-                  session.size(disk.space().allocatedBytes())),
-          "  %s copied, %s shared, %s skipped as empty"
-              .formatted(
-                  session.size(made.copiedBytes()),
-                  session.size(made.sharedBytes()),
-                  session.size(made.skippedBytes())));
-    }
-
-    /// A fast clone that a job makes a full one.
-    private void begin(Session session, DiskAddress target) {
       DiskAddress from = DiskAddress.parse(source);
-      requireSamePool(
-          session, from, target, "--instant creates the clone", "omit --instant to copy");
-      InstantClone clone = session.varve().clones().instant(from, target.disk());
-      Job job = JobResults.of(session.varve(), session.varve().jobs().show(clone.job().toString()));
+      FullCloneResult made =
+          session.call(
+              from.snapshot() == null ? CloneOperations.FULL : CloneOperations.FULL_OF_SNAPSHOT,
+              new FullClone(from.pool(), from.disk(), from.snapshot(), name, instant));
+      Disk disk = made.copy().disk();
       List<String> lines = new ArrayList<>();
-      lines.add(
-          "disk %s: full clone of %s; a job will copy its data"
-              .formatted(clone.made().disk().address(), source));
-      if (clone.made().snapshotTaken()) {
-        lines.addAll(NewFile.lines(session, from));
+      if (instant) {
+        lines.add(
+            "disk %s: full clone of %s; a job will copy its data"
+                .formatted(disk.address(), source));
+        if (made.copy().snapshotTaken()) {
+          lines.addAll(NewFile.lines(session, from));
+        }
+        lines.addAll(JobText.queued(session, made.jobResults()));
+      } else {
+        lines.add(
+            "disk %s: full clone of %s in %s, %s on the host"
+                .formatted(
+                    disk.address(),
+                    source,
+                    Elapsed.ofMicros(made.durationMicros()),
+                    session.size(disk.space().allocatedBytes())));
+        lines.add("  " + SpaceText.copied(session, List.of(made.copy())));
       }
-      lines.addAll(LeftJobs.lines(session, List.of(job)));
-      session.answer(Shapes.copy(clone.made()).with("job", job.id().toString()), lines);
-    }
-  }
-
-  /// A fast clone reads the files of its source, and lies beside them.
-  private static void requireSamePool(
-      Session session, DiskAddress from, DiskAddress target, String what, String cure) {
-    if (target.pool() == null || target.pool().equals(from.pool())) {
-      return;
-    }
-    String pool = session.varve().disks().show(from.diskOnly()).pool();
-    if (!pool.equals(target.pool())) {
-      throw new UsageException(
-          "%s in the pool of the source, '%s'".formatted(what, pool), cure + " into another pool");
+      session.answer(made, lines);
     }
   }
 }

@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.job.Job;
-import io.varve.engine.model.DeleteOutcome;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -29,29 +25,8 @@ final class DeleteChoice {
           "allow undelete for this long: 90m, 24h, 7d or none (default: the pool's setting)")
   @Nullable Duration grace;
 
-  /// @param shown for people
-  /// @param name for programs
-  record Deleted(String shown, String name, DeleteOutcome outcome) {}
-
-  record Told(List<String> lines, List<Shapes.Shape> shapes) {}
-
-  /// Runs the jobs that the deletes have left, unless they are left to `varve job run`.
-  Told finish(Session session, List<Deleted> deleted) {
-    List<Job> jobs =
-        LeftJobs.run(
-            session,
-            deleted.stream().flatMap(each -> each.outcome.jobs().stream()).toList(),
-            background);
-    List<DeleteOutcome> outcomes = new ArrayList<>();
-    List<String> lines = new ArrayList<>();
-    List<Shapes.Shape> shapes = new ArrayList<>();
-    for (Deleted each : deleted) {
-      DeleteOutcome outcome = LeftJobs.with(each.outcome, jobs);
-      outcomes.add(outcome);
-      lines.addAll(DeletionText.lines(session, each.shown, outcome));
-      shapes.add(Shapes.deletion(each.name, outcome));
-    }
-    lines.addAll(LeftJobs.lines(session, DeletionText.worthALine(outcomes, jobs)));
-    return new Told(lines, shapes);
+  /// As a request field.
+  @Nullable String grace() {
+    return SpanConverter.text(grace);
   }
 }

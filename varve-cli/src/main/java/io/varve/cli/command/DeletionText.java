@@ -1,63 +1,95 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.job.Job;
+import io.varve.api.ApiException;
+import io.varve.api.disk.Deletion;
+import io.varve.api.disk.DeletionReport;
+import io.varve.api.disk.OpenDeletedFiles;
 import io.varve.api.job.JobState;
+import io.varve.cli.text.Words;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DeleteOutcome;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
 
-/// What a delete did, in words: which of the ways it took, and where the space went.
+/// Describes what a delete did, and where the space went.
 final class DeletionText {
   private DeletionText() {}
 
-  static List<String> lines(Session session, String what, DeleteOutcome outcome) {
-    List<String> lines = new ArrayList<>();
-    lines.add(what + ": " + how(session, what, outcome));
-    if (outcome.collected() > 0) {
-      lines.add("  %s deleted with it".formatted(Count.of(outcome.collected(), "retired layer")));
+  /// Prints a report, and then throws its failure if it has one. The JSON is that of a single
+  /// deletion, or a list if several were requested.
+  static void answer(Session session, DeletionReport report) {
+    boolean single = report.deletions().size() == 1 && report.failure() == null;
+    session.answer(
+        single ? report.deletions().getFirst() : Map.of("deletions", report.deletions()),
+        lines(session, report));
+    if (report.failure() != null) {
+      throw new ApiException(report.failure());
     }
-    outcome.notes().forEach(note -> lines.add("  " + note));
+  }
+
+  static List<String> lines(Session session, DeletionReport report) {
+    List<String> lines = new ArrayList<>();
+    Set<UUID> covered = new HashSet<>();
+    for (Deletion deletion : report.deletions()) {
+      lines.addAll(lines(session, deletion));
+      covered.addAll(deletion.jobs());
+    }
+    lines.addAll(
+        JobText.queued(
+            session,
+            report.jobs().stream()
+                .filter(job -> job.state() != JobState.DONE || !covered.contains(job.id()))
+                .toList()));
+    for (OpenDeletedFiles open : report.openFiles()) {
+      lines.add(
+          "  the VM of %s still has %s open; the space is freed when the VM stops"
+              .formatted(open.disk(), Count.of(open.files(), "deleted file")));
+    }
     return lines;
   }
 
-  /// Jobs that the text of the deletions does not cover: those not done, and those of others.
-  static List<Job> worthALine(List<DeleteOutcome> outcomes, List<Job> jobs) {
-    return jobs.stream()
-        .filter(job ->
-            job.state() != JobState.DONE
-                || outcomes.stream().noneMatch(outcome -> outcome.jobs().contains(job.id())))
-        .toList();
+  static List<String> lines(Session session, Deletion deletion) {
+    String what = Words.names(deletion.names());
+    List<String> lines = new ArrayList<>();
+    lines.add(what + ": " + how(session, what, deletion));
+    if (deletion.collectedLayers() > 0) {
+      lines.add(
+          "  %s deleted with it".formatted(Count.of(deletion.collectedLayers(), "retired layer")));
+    }
+    deletion.notes().forEach(note -> lines.add("  " + note));
+    return lines;
   }
 
-  private static String how(Session session, String what, DeleteOutcome outcome) {
-    String freed = SpaceText.freed(session, outcome.freedBytes());
-    return switch (outcome.how()) {
+  private static String how(Session session, String what, Deletion deletion) {
+    String freed = SpaceText.freed(session, deletion.freedBytes());
+    return switch (deletion.how()) {
       case REMOVED ->
           "deleted; %s, %s moved"
               .formatted(
                   freed,
-                  outcome.movedBytes() == 0 ? "nothing" : session.size(outcome.movedBytes()));
+                  deletion.movedBytes() == 0 ? "nothing" : session.size(deletion.movedBytes()));
       case MERGED ->
-          "deleted and merged: %s moved, %s".formatted(session.size(outcome.movedBytes()), freed);
+          "deleted and merged: %s moved, %s".formatted(session.size(deletion.movedBytes()), freed);
       case QUEUED -> "deleted; a job will merge its data";
       case RETIRED -> "deleted; its layer is kept while other layers depend on it";
       case WAITING ->
           "deleted; recoverable until %s (varve %s), and uses its space until then"
               .formatted(
-                  outcome.until() == null ? "?" : session.time(outcome.until()),
+                  deletion.until() == null ? "?" : session.time(deletion.until()),
                   what.contains("@") ? "snapshot undelete" : "disk undelete " + what);
-      case FREED_IN_FILE -> inFile(session, outcome);
+      case FREED_IN_FILE -> inFile(session, deletion);
     };
   }
 
-  /// The described platform's case: on a store without holes only the index goes.
-  private static String inFile(Session session, DeleteOutcome outcome) {
-    String clusters = session.size(outcome.freedInFileBytes());
-    return outcome.storeCanPunch()
+  private static String inFile(Session session, Deletion deletion) {
+    String clusters = session.size(deletion.freedInFileBytes());
+    return deletion.storeCanPunch()
         ? "deleted; %s freed inside the image, %s of it returned to the file system"
-            .formatted(clusters, session.size(outcome.punchedBytes()))
+            .formatted(clusters, session.size(deletion.punchedBytes()))
         : "deleted; %s freed inside the image for reuse; the storage cannot punch holes"
             .formatted(clusters);
   }

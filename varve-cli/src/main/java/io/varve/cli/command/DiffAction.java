@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Download;
+import io.varve.api.data.ChangeList;
+import io.varve.api.data.ChangeStream;
+import io.varve.api.data.ChangeTotals;
+import io.varve.api.data.ChangedRange;
+import io.varve.api.data.DataOperations;
+import io.varve.api.data.ListChanges;
+import io.varve.api.data.StreamChanges;
 import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiffSpec;
-import io.varve.engine.model.DiffView;
-import io.varve.image.diff.RangeSink;
+import io.varve.ops.Enums;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
@@ -73,36 +80,29 @@ final class DiffAction extends Action {
           "stream: add a checksum of FROM, to recognize a base that was copied by other means")
   boolean baseChecksum;
 
+  /// Ranges per request. It bounds the memory that a huge difference takes.
+  private static final int PAGE = 500_000;
+
   @Override
-  void run(Session session) {
+  void run(Session session) throws IOException {
     DiskAddress named = DiskAddress.parse(first);
     if (!stream && (noChecksum || baseChecksum)) {
       throw new UsageException(
           "--no-checksum and --base-checksum need --stream", "add --stream, or leave them out");
     }
-    DiskAddress from = full ? null : named;
-    DiskAddress to = full ? named : second(session, named);
-    if (stream) {
-      send(session, from, to);
-    } else {
-      list(session, from, to);
-    }
-  }
-
-  private DiskAddress second(Session session, DiskAddress from) {
-    String to = second;
-    if (to == null) {
+    if (!full && second == null) {
       throw new UsageException(
           "snapshot diff needs TO",
           "write: varve snapshot diff DISK@OLD DISK@NEW, or DISK@OLD DISK for its current state");
     }
-    return DiffTarget.of(session.varve(), from, to);
+    if (stream) {
+      send(session, named);
+    } else {
+      list(session, named);
+    }
   }
 
-  private void send(Session session, @Nullable DiskAddress from, DiskAddress to) {
-    if (full && second != null) {
-      throw new UsageException("--full takes only one state", "leave '" + second + "' out");
-    }
+  private void send(Session session, DiskAddress named) throws IOException {
     if (session.json()) {
       throw new UsageException("--json and --stream cannot be combined", "leave one of them out");
     }
@@ -111,55 +111,71 @@ final class DiffAction extends Action {
           "standard output is a terminal, and the stream is binary",
           "redirect it: ... | varve disk apply DISK, or ... > FILE");
     }
-    DiffSpec spec =
-        DiffSpec.USUAL
-            .withByContent(compare)
-            .withResultDigest(!noChecksum)
-            .withBaseDigest(baseChecksum);
-    DiffView sent = session.varve().diffs().send(from, to, spec, session.terminal().out());
-    session.terminal().flush();
-    session.note("sent %s: %s".formatted(states(sent), sum(session, sent)));
+    Download download =
+        session.call(
+            DataOperations.STREAM_CHANGES,
+            new StreamChanges(
+                named.pool(),
+                named.disk(),
+                named.snapshot(),
+                second,
+                full,
+                compare,
+                noChecksum,
+                baseChecksum));
+    Downloads.print(session, download);
+    if (download instanceof ChangeStream local) {
+      session.note("sent " + summary(session, local.totals()));
+    }
   }
 
-  private void list(Session session, @Nullable DiskAddress from, DiskAddress to) {
+  private void list(Session session, DiskAddress named) {
     PrintStream out = session.terminal().out();
-    if (session.json()) {
-      DiffJson json = new DiffJson(out, from, to);
-      json.end(session.varve().diffs().ranges(from, to, compare, json));
-      return;
+    ChangeList page = page(session, named, 0);
+    DiffJson json = session.json() ? new DiffJson(out, page.from(), page.to()) : null;
+    for (int offset = PAGE; ; offset += PAGE) {
+      page.ranges()
+          .forEach(json != null ? json::range : range -> out.println(line(session, range)));
+      if (offset >= page.totals().rangeCount()) {
+        break;
+      }
+      page = page(session, named, offset);
     }
-    RangeSink lines =
-        session.script()
-            ? (start, length, zero) -> out.println(start + "\t" + length + "\t" + kind(zero))
-            : (start, length, zero) ->
-                out.println(
-                    String.format(
-                        Locale.ROOT, "%#14x  %10s  %s", start, session.size(length), kind(zero)));
-    DiffView view = session.varve().diffs().ranges(from, to, compare, lines);
-    if (!session.script()) {
-      session.also(List.of("%s: %s".formatted(states(view), sum(session, view))));
+    if (json != null) {
+      json.end(page.totals());
+    } else if (!session.script()) {
+      session.also(List.of(summary(session, page.totals())));
     }
   }
 
-  private static String states(DiffView view) {
-    return view.from() == null ? "all of " + view.to() : view.from() + " to " + view.to();
+  private ChangeList page(Session session, DiskAddress named, int offset) {
+    return session.call(
+        DataOperations.LIST_CHANGES,
+        new ListChanges(
+            named.pool(), named.disk(), named.snapshot(), second, full, compare, PAGE, offset));
   }
 
-  static String kind(boolean zero) {
-    return zero ? "zero" : "data";
+  private static String line(Session session, ChangedRange range) {
+    String kind = Enums.word(range.kind());
+    return session.script()
+        ? range.start() + "\t" + range.length() + "\t" + kind
+        : String.format(
+            Locale.ROOT, "%#14x  %10s  %s", range.start(), session.size(range.length()), kind);
   }
 
-  private static String sum(Session session, DiffView view) {
+  private static String summary(Session session, ChangeTotals totals) {
+    String from = totals.fromAddress();
     String size =
-        view.from() == null || view.fromSize() == view.toSize()
+        from == null || totals.fromSize() == totals.toSize()
             ? ""
             : ", size %s to %s"
-                .formatted(session.size(view.fromSize()), session.size(view.toSize()));
-    return "%s, %s data, %s zero%s"
+                .formatted(session.size(totals.fromSize()), session.size(totals.toSize()));
+    return "%s: %s, %s data, %s zero%s"
         .formatted(
-            Count.of(view.totals().ranges(), "range"),
-            session.size(view.totals().dataBytes()),
-            session.size(view.totals().zeroBytes()),
+            from == null ? "all of " + totals.toAddress() : from + " to " + totals.toAddress(),
+            Count.of(totals.rangeCount(), "range"),
+            session.size(totals.dataBytes()),
+            session.size(totals.zeroBytes()),
             size);
   }
 }

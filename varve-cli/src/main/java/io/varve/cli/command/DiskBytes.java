@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Operation;
+import io.varve.api.data.ClearRange;
+import io.varve.api.data.ClearedRange;
+import io.varve.api.data.DataOperations;
+import io.varve.api.data.IoCounters;
+import io.varve.api.data.ReadDisk;
+import io.varve.api.data.WriteDisk;
+import io.varve.api.data.WrittenRange;
+import io.varve.api.disk.DiskRequest;
 import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
-import io.varve.engine.model.DiskIo;
-import io.varve.ops.ByteSize;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -18,23 +22,6 @@ import picocli.CommandLine.Parameters;
 /// Bytes into disks and out of them, as a guest would put them there.
 final class DiskBytes {
   private DiskBytes() {}
-
-  /// What the disk's counters gained while `work` ran, said in one line on standard error.
-  private static DiskIo counted(Varve varve, DiskAddress disk, boolean wanted, Work work)
-      throws IOException {
-    if (!wanted) {
-      work.run();
-      return DiskIo.NONE;
-    }
-    DiskIo before = varve.data().io(disk);
-    work.run();
-    return IoText.minus(varve.data().io(disk), before);
-  }
-
-  @FunctionalInterface
-  private interface Work {
-    void run() throws IOException;
-  }
 
   /// Copies bytes of a disk to standard output.
   @Command(
@@ -63,21 +50,18 @@ final class DiskBytes {
 
     @Override
     void run(Session session) throws Exception {
-      if (session.terminal().tty().out()) {
-        throw new UsageException(
-            "refusing to write binary data to a terminal",
-            "redirect the output: ... | xxd, or ... > FILE");
-      }
+      Downloads.requireRedirect(session, "... | xxd, or ... > FILE");
       DiskAddress address = DiskAddress.parse(source);
-      DiskIo spent =
-          counted(
-              session.varve(),
-              address.diskOnly(),
-              io,
-              () -> session.varve().data().read(address, offset, length, session.terminal().out()));
-      if (io) {
-        session.terminal().flush();
-        IoText.sentence(session, spent).forEach(session::note);
+      DiskRequest disk = new DiskRequest(address.pool(), address.disk());
+      IoCounters before = io ? session.call(DataOperations.SHOW_IO, disk).io() : null;
+      Downloads.print(
+          session,
+          session.call(
+              DataOperations.READ,
+              new ReadDisk(address.pool(), address.disk(), address.snapshot(), offset, length)));
+      if (before != null) {
+        IoText.sentence(session, session.call(DataOperations.SHOW_IO, disk).io().minus(before))
+            .forEach(session::note);
       }
     }
   }
@@ -122,64 +106,31 @@ final class DiskBytes {
     boolean io;
 
     @Override
-    void run(Session session) throws Exception {
+    void run(Session session) {
       DiskAddress address = DiskAddress.parseDisk(disk);
-      long most = mostBytes();
-      long[] written = new long[1];
-      DiskIo spent;
-      try (InputStream in = source(session)) {
-        spent =
-            counted(
-                session.varve(),
-                address,
-                io,
-                () -> written[0] = session.varve().data().write(address, offset, in, most));
-      }
-      Shapes.Shape json =
-          Shapes.shape()
-              .with("disk", disk)
-              .with("offset", offset)
-              .with("writtenBytes", written[0])
-              .with("io", io ? Shapes.io(spent) : null);
-      session.answer(
-          json,
-          "%s: %s written at %s and flushed"
-              .formatted(disk, session.size(written[0]), "0x" + Long.toHexString(offset)));
-      if (io) {
-        session.also(IoText.sentence(session, spent));
-      }
-    }
-
-    /// How many bytes come at most, so that what cannot fit is refused before the first is written.
-    private long mostBytes() throws IOException {
-      long asked = length == null ? Long.MAX_VALUE : length;
-      if (from == null) {
-        return asked;
-      }
-      if (Files.isDirectory(from)) {
-        throw new UsageException(from + " is a directory", "give a file with --from");
-      }
-      return Files.isRegularFile(from) ? Math.min(asked, Files.size(from)) : asked;
-    }
-
-    private InputStream source(Session session) throws IOException {
-      if (pattern != null) {
-        if (length == null || from != null || pattern > 255) {
-          throw new UsageException(
-              "--pattern takes one byte, requires --length and excludes --from",
-              "for example: --pattern 0x5a --length 64K");
-        }
-        return new RepeatedByte(pattern.byteValue(), length);
-      }
-      if (from != null) {
-        return Files.newInputStream(from);
-      }
-      if (session.terminal().tty().in()) {
+      if (pattern == null && from == null && session.terminal().tty().in()) {
         throw new UsageException(
             "nothing to write: standard input is a terminal",
             "redirect the input (... < FILE), or use --from FILE or --pattern BYTE --length SIZE");
       }
-      return session.terminal().in();
+      WrittenRange written =
+          session.call(
+              DataOperations.WRITE,
+              new WriteDisk(
+                  address.pool(),
+                  address.disk(),
+                  offset,
+                  Objects.toString(from, null),
+                  pattern,
+                  length,
+                  io));
+      session.answer(
+          written,
+          "%s: %s written at 0x%x and flushed"
+              .formatted(disk, session.size(written.writtenBytes()), offset));
+      if (written.io() != null) {
+        session.also(IoText.sentence(session, written.io()));
+      }
     }
   }
 
@@ -194,18 +145,12 @@ final class DiskBytes {
     @Parameters(index = "2", paramLabel = "LENGTH", converter = SizeConverter.class)
     long length;
 
-    abstract void apply(Session session, DiskAddress address);
-
-    abstract String done();
-
-    @Override
-    void run(Session session) {
+    void clear(Session session, Operation<ClearRange, ClearedRange> operation, String done) {
       DiskAddress address = DiskAddress.parseDisk(disk);
-      apply(session, address);
+      ClearedRange cleared =
+          session.call(operation, new ClearRange(address.pool(), address.disk(), offset, length));
       session.answer(
-          Shapes.shape().with("disk", disk).with("offset", offset).with("length", length),
-          "%s: %s at 0x%x %s"
-              .formatted(disk, ByteSize.show(length, session.options().exact), offset, done()));
+          cleared, "%s: %s at 0x%x %s".formatted(disk, session.size(length), offset, done));
     }
   }
 
@@ -217,13 +162,8 @@ final class DiskBytes {
       footer = "  varve disk zero shop 1M 64K")
   static final class Zero extends Range {
     @Override
-    void apply(Session session, DiskAddress address) {
-      session.varve().data().zero(address, offset, length);
-    }
-
-    @Override
-    String done() {
-      return "read as zero";
+    void run(Session session) {
+      clear(session, DataOperations.ZERO, "read as zero");
     }
   }
 
@@ -238,13 +178,8 @@ final class DiskBytes {
       footer = "  varve disk discard shop 1M 64K")
   static final class Discard extends Range {
     @Override
-    void apply(Session session, DiskAddress address) {
-      session.varve().data().discard(address, offset, length);
-    }
-
-    @Override
-    String done() {
-      return "discarded";
+    void run(Session session) {
+      clear(session, DataOperations.DISCARD, "discarded");
     }
   }
 }

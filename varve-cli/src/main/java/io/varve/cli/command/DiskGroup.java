@@ -1,22 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
+import io.varve.api.disk.CreateDisk;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskDetails;
+import io.varve.api.disk.DiskList;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.DiskRequest;
+import io.varve.api.disk.ListDisks;
+import io.varve.api.disk.RenameDisk;
+import io.varve.api.disk.ResizeDisk;
+import io.varve.api.disk.ResizePreview;
+import io.varve.api.disk.ResizedDisk;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskSpec;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.SpaceAccount;
-import io.varve.ops.ByteSize;
+import io.varve.ops.Enums;
+import io.varve.ops.Glob;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.TypeConversionException;
 
 /// `varve disk`: what a guest sees.
 @Command(
@@ -52,6 +60,21 @@ import picocli.CommandLine.TypeConversionException;
     footerHeading = "%nExamples:%n",
     footer = {"  varve disk import main/shop shop.qcow2", "  varve disk list"})
 final class DiskGroup {
+  private static String none(String pool) {
+    return "no disks yet: varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE"
+        .formatted(pool, pool);
+  }
+
+  /// A snapshot as people name it: a disk's own without the disk's name.
+  private static @Nullable String address(@Nullable String snapshot) {
+    return snapshot == null || snapshot.contains("@") ? snapshot : "@" + snapshot;
+  }
+
+  static DiskRequest request(String disk) {
+    DiskAddress address = DiskAddress.parseDisk(disk);
+    return new DiskRequest(address.pool(), address.disk());
+  }
+
   /// Makes an empty disk.
   @Command(
       name = "create",
@@ -104,30 +127,24 @@ final class DiskGroup {
 
     @Override
     void run(Session session) throws Exception {
-      Target target = Target.of(session.varve(), name);
-      String question = "Overwrites the content of the device of pool %s.".formatted(target.pool());
-      if (formatDevice && !session.confirmed(question)) {
+      DiskAddress target = DiskAddress.parseDisk(name);
+      String pool = target.pool() == null ? "the pool" : "pool " + target.pool();
+      if (formatDevice
+          && !session.confirmed("Overwrites the content of the device of " + pool + ".")) {
         return;
       }
-      if (clusterSize > Integer.MAX_VALUE) {
-        throw new UsageException("unsupported cluster size", "choose 512 to 2M");
-      }
-      DiskSpec spec =
-          new DiskSpec(
-              Sectors.roundUp(size),
-              (int) clusterSize,
-              extendedL2 ? Boolean.TRUE : null,
-              version,
-              formatDevice);
-      DiskView disk = session.varve().disks().create(target.pool(), target.name(), spec);
-      session.answer(
-          Shapes.disk(disk),
-          "disk %s: %s, %s on the host"
-              .formatted(
-                  disk.address(),
-                  session.size(disk.size()),
-                  session.size(disk.space().allocatedBytes())),
-          "  " + disk.file());
+      Disk disk =
+          session.call(
+              DiskOperations.CREATE,
+              new CreateDisk(
+                  target.pool(),
+                  target.disk(),
+                  size + "B",
+                  clusterSize + "B",
+                  extendedL2,
+                  version,
+                  formatDevice));
+      session.answer(disk, SpaceText.newDisk(session, disk), "  " + disk.file());
     }
   }
 
@@ -163,8 +180,9 @@ final class DiskGroup {
         DiskUndelete.list(session, pool);
         return;
       }
-      Filter filter = new Filter(pool);
-      List<DiskView> disks = filter.disks(session.varve());
+      session.looking("reading the indexes");
+      DiskList list =
+          session.call(DiskOperations.LIST, new ListDisks(null, pool, false, null, null));
       Table table =
           new Table(
                   Column.left("DISK"),
@@ -177,45 +195,31 @@ final class DiskGroup {
                   Column.right("EXCLUSIVE"),
                   Column.right("IF DELETED"))
               .spare("REFERENCED", "DEPTH", "EXCLUSIVE", "IF DELETED", "PARENT");
-      Accounts accounts =
-          Accounts.ofDisks(session, disks.stream().map(DiskView::pool).distinct().toList());
-      for (DiskView disk : disks) {
-        SpaceAccount account = accounts.of(disk.address());
-        table.row(
-            disk.address(),
-            session.size(disk.size()),
-            session.size(disk.space().allocatedBytes()),
-            disk.snapshots(),
-            disk.depth(),
-            disk.problem() != null ? "! " + disk.problem() : or(address(disk.parent()), "-"),
-            account == null ? "-" : session.size(account.referencedBytes()),
-            account == null ? "-" : session.size(account.exclusiveBytes()),
-            Accounts.freed(session, account));
+      for (DiskDetails each : list.disks()) {
+        Disk disk = each.disk();
+        List<Object> cells =
+            new ArrayList<>(
+                List.of(
+                    disk.address(),
+                    session.size(disk.size()),
+                    session.size(disk.space().allocatedBytes()),
+                    disk.snapshots(),
+                    disk.depth(),
+                    disk.problem() != null
+                        ? "! " + disk.problem()
+                        : Objects.requireNonNullElse(address(disk.parent()), "-")));
+        cells.addAll(SpaceText.cells(session, each.account()));
+        table.row(cells.toArray());
       }
+      // A plain name without a match is that of an empty pool; any other is refused.
       session.answer(
-          Shapes.list(
-              "disks",
-              disks.stream()
-                  .map(disk ->
-                      Shapes.disk(disk)
-                          .with("account", Accounts.shape(accounts.of(disk.address()))))
-                  .toList()),
+          list,
           table,
-          pool != null && filter.isPool(session.varve())
-              ? none(pool)
-              : filter.nothing(none("POOL")));
-      StoreWarning.beside(session, disks);
+          pool == null
+              ? none("POOL")
+              : Glob.isOne(pool) ? "nothing matches '" + pool + "'" : none(pool));
+      list.lowSpace().forEach(low -> session.note(PoolText.lowSpace(session, low)));
     }
-  }
-
-  private static String none(String pool) {
-    return "no disks yet: varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE"
-        .formatted(pool, pool);
-  }
-
-  /// A snapshot as people name it: a disk's own without the disk's name.
-  private static @Nullable String address(@Nullable String snapshot) {
-    return snapshot == null || snapshot.contains("@") ? snapshot : "@" + snapshot;
   }
 
   /// Shows one disk.
@@ -230,41 +234,41 @@ final class DiskGroup {
 
     @Override
     void run(Session session) {
-      DiskView view = session.varve().disks().show(DiskAddress.parseDisk(disk));
-      SpaceAccount account = Accounts.of(session, DiskAddress.disk(view.pool(), view.name()));
-      session.answer(
-          Shapes.disk(view).with("account", Accounts.shape(account)),
-          lines(session, view, account));
+      session.looking("reading the index of " + disk);
+      DiskDetails details = session.call(DiskOperations.SHOW, request(disk));
+      List<String> lines = new ArrayList<>();
+      lines.add("disk " + details.disk().address());
+      lines.addAll(session.table(facts(session, details), "  "));
+      session.answer(details, lines);
     }
 
-    private static List<String> lines(
-        Session session, DiskView disk, @Nullable SpaceAccount account) {
+    private static Table facts(Session session, DiskDetails details) {
+      Disk disk = details.disk();
       Table facts = new Table(Column.left(""), Column.left(""));
       facts.row("size", session.size(disk.size()));
       facts.row("file", disk.file());
-      facts.row("format", disk.format().id() + " (" + Shapes.word(disk.poolKind()) + " storage)");
+      facts.row(
+          "format", Enums.word(disk.format()) + " (" + Enums.word(disk.poolKind()) + " storage)");
       facts.row("made", session.time(disk.created()));
-      String deep = PoolCompaction.warning(session, disk.pool(), disk.depth());
-      facts.row("chain", deep == null ? Count.of(disk.depth(), "layer") : deep);
+      facts.row(
+          "chain",
+          Objects.requireNonNullElse(details.depthWarning(), Count.of(disk.depth(), "layer")));
       facts.row("snapshots", disk.snapshots());
       facts.row(
           "parent",
           disk.parent() == null
               ? "no snapshot"
               : address(disk.parent())
-                  + (disk.changedSince() ? ", changed since" : ", unchanged since"));
+                  + (disk.changedSinceParent() ? ", changed since" : ", unchanged since"));
       if (disk.clonedFrom() != null) {
         facts.row("clone of", disk.clonedFrom());
       }
       facts.row("active layer", SpaceText.line(session, disk.space()));
-      Accounts.facts(session, facts, account);
+      SpaceText.facts(session, facts, details.account());
       if (disk.problem() != null) {
         facts.row("problem", disk.problem());
       }
-      List<String> lines = new ArrayList<>();
-      lines.add("disk " + disk.address());
-      lines.addAll(session.table(facts, "  "));
-      return lines;
+      return facts;
     }
   }
 
@@ -295,9 +299,11 @@ final class DiskGroup {
     @Override
     void run(Session session) {
       DiskAddress address = DiskAddress.parseDisk(disk);
-      DiskView view = session.varve().disks().rename(address, newName);
+      Disk renamed =
+          session.call(
+              DiskOperations.RENAME, new RenameDisk(address.pool(), address.disk(), newName));
       session.answer(
-          Shapes.disk(view), "disk %s: renamed from %s".formatted(view.address(), address.disk()));
+          renamed, "disk %s: renamed from %s".formatted(renamed.address(), address.disk()));
     }
   }
 
@@ -327,35 +333,25 @@ final class DiskGroup {
     @Override
     void run(Session session) throws Exception {
       DiskAddress address = DiskAddress.parseDisk(disk);
-      long given = size(size);
-      DiskView before = session.varve().disks().show(address);
-      long wanted = Sectors.roundUp(size.startsWith("+") ? before.size() + given : given);
-      String question =
-          "Shrinks %s from %s to %s. Data beyond the new size is lost."
-              .formatted(before.address(), session.size(before.size()), session.size(wanted));
-      if (shrink && wanted < before.size() && !session.confirmed(question)) {
-        return;
+      ResizeDisk request = new ResizeDisk(address.pool(), address.disk(), size, shrink);
+      if (shrink && session.asks()) {
+        ResizePreview preview = session.call(DiskOperations.PREVIEW_RESIZE, request);
+        String question =
+            "Shrinks %s from %s to %s. Data beyond the new size is lost."
+                .formatted(
+                    preview.disk(), session.size(preview.size()), session.size(preview.newSize()));
+        if (preview.newSize() < preview.size() && !session.confirmed(question)) {
+          return;
+        }
       }
-      DiskView after = session.varve().disks().resize(address, wanted, shrink);
+      ResizedDisk resized = session.call(DiskOperations.RESIZE, request);
       session.answer(
-          Shapes.disk(after),
+          resized,
           "disk %s: %s, was %s"
-              .formatted(after.address(), session.size(after.size()), session.size(before.size())));
+              .formatted(
+                  resized.disk().address(),
+                  session.size(resized.disk().size()),
+                  session.size(resized.previousSize())));
     }
-  }
-
-  private static long size(String text) {
-    try {
-      return text.startsWith("+")
-          ? ByteSize.parse(text.substring(1))
-          : DiskSizeConverter.read(text);
-    } catch (IllegalArgumentException | TypeConversionException e) {
-      throw new UsageException(
-          "SIZE: " + e.getMessage(), "give the new size (80G), or the amount to add (+10G)");
-    }
-  }
-
-  static String or(@Nullable String text, String otherwise) {
-    return text == null ? otherwise : text;
   }
 }

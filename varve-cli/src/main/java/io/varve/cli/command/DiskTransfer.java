@@ -1,26 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
+import io.varve.api.disk.CompressionType;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskCopy;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.ExportDisk;
+import io.varve.api.disk.ExportedDisk;
+import io.varve.api.disk.ImportDisk;
+import io.varve.api.disk.ImportedDisk;
+import io.varve.api.disk.RegisterDisk;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.ExportSpec;
-import io.varve.image.LayerFormat;
-import io.varve.image.foreign.Ovf;
-import io.varve.image.qcow2.Compression;
-import io.varve.image.words.ShellWord;
-import java.io.IOException;
-import java.nio.file.Files;
+import io.varve.ops.Enums;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -28,48 +27,10 @@ import picocli.CommandLine.Parameters;
 
 /// Images into pools and out of them.
 final class DiskTransfer {
-  /// A path has one slash where an address has two.
-  private static final Pattern WEB = Pattern.compile("(?:https?|ftp):/");
-
   private DiskTransfer() {}
 
-  static LayerFormat declared(String format) throws IOException {
-    String id = format.toLowerCase(Locale.ROOT);
-    return LayerFormat.of(id.equals("vhd") ? "vpc" : id);
-  }
-
-  /// The format that the name of a file stands for, null for none.
-  static @Nullable LayerFormat formatOfName(Path file) {
-    String name = String.valueOf(file.getFileName()).toLowerCase(Locale.ROOT);
-    return switch (name.substring(name.lastIndexOf('.') + 1)) {
-      case "qcow2", "qcow" -> LayerFormat.QCOW2;
-      case "raw", "img", "iso" -> LayerFormat.RAW;
-      case "vmdk" -> LayerFormat.VMDK;
-      case "vhdx", "avhdx" -> LayerFormat.VHDX;
-      case "vhd", "avhd" -> LayerFormat.VPC;
-      case "vdi" -> LayerFormat.VDI;
-      case "qed" -> LayerFormat.QED;
-      default -> null;
-    };
-  }
-
-  /// File managers copy the address of a file, `file:///srv/my%20disk.img`, where a path is meant.
-  /// A path has one slash where an address has more.
-  private static Path ofAddress(Path file) {
-    String text = file.toString();
-    if (!text.startsWith("file:/") || Files.exists(file)) {
-      return file;
-    }
-    return Path.of(Ovf.decoded(text.substring("file:".length()).replaceFirst("^/localhost/", "/")));
-  }
-
-  private static String copied(Session session, CloneOutcome outcome, long startNanos) {
-    return "%s copied, %s shared, %s skipped as empty; %s"
-        .formatted(
-            session.size(outcome.copiedBytes()),
-            session.size(outcome.sharedBytes()),
-            session.size(outcome.skippedBytes()),
-            Elapsed.human(Elapsed.since(startNanos)));
+  private static String copied(Session session, List<DiskCopy> copies, long micros) {
+    return "  " + SpaceText.copied(session, copies) + "; " + Elapsed.ofMicros(micros);
   }
 
   /// Copies an image into a pool.
@@ -112,50 +73,29 @@ final class DiskTransfer {
     @Nullable String format;
 
     @Override
-    void run(Session session) throws Exception {
-      Path image = ofAddress(file).toAbsolutePath().normalize();
-      if (file.toString().isEmpty()) {
+    void run(Session session) {
+      if (name.startsWith("/") || name.startsWith("./") || name.startsWith("../")) {
         throw new UsageException(
-            "the name of the image is empty", "give the path of an image file");
-      }
-      if (Files.isDirectory(image)) {
-        throw new UsageException(file + " is a directory", "give the path of an image in it");
-      }
-      if (WEB.matcher(file.toString()).lookingAt()) {
-        throw new UsageException(
-            "images are imported from files, not from URLs",
-            "download it first, with curl -LO or wget, and import the file");
-      }
-      if (!Files.exists(image)) {
-        if (format != null || formatOfName(image) != null) {
-          throw new NotFoundException(
-              ProblemCode.FILE_NOT_FOUND, "no such image: " + image, "Check the path.");
-        }
-        throw new UsageException(
-            "no such image: '" + file + "'",
+            "'" + name + "' is a path, not the name of a disk",
             "give the disk first, then the image: varve disk import POOL/NAME FILE");
       }
-      ImportSource source = ImportSource.of(image, format);
-      Target target = Target.of(session.varve(), name);
-      long start = System.nanoTime();
-      List<CloneOutcome> made = new ImportedDisks(session.varve(), target).of(source.images());
+      DiskAddress target = DiskAddress.parseDisk(name);
+      ImportedDisk imported =
+          session.call(
+              DiskOperations.IMPORT,
+              new ImportDisk(target.pool(), target.disk(), file.toString(), format));
+      List<DiskCopy> made =
+          Stream.concat(Stream.of(imported.copy()), imported.furtherDisks().stream()).toList();
       List<String> lines = new ArrayList<>();
-      for (CloneOutcome each : made) {
+      made.forEach(each -> lines.add(SpaceText.newDisk(session, each.disk())));
+      lines.add("  " + imported.source());
+      for (List<String> snapshots : imported.importedSnapshots().values()) {
         lines.add(
-            "disk %s: %s, %s on the host"
-                .formatted(
-                    each.disk().address(),
-                    session.size(each.disk().size()),
-                    session.size(each.disk().space().allocatedBytes())));
+            "  with %s: @%s"
+                .formatted(Count.of(snapshots.size(), "snapshot"), String.join(", @", snapshots)));
       }
-      lines.add("  " + source.told());
-      lines.addAll(ImportedDisks.snapshots(session.varve(), made));
-      lines.add("  " + copied(session, ImportedDisks.sum(made), start));
-      session.answer(
-          Shapes.copy(made.getFirst())
-              .with("source", source.told())
-              .with("furtherDisks", made.stream().skip(1).map(Shapes::copy).toList()),
-          lines);
+      lines.add(copied(session, made, imported.durationMicros()));
+      session.answer(imported, lines);
     }
   }
 
@@ -177,14 +117,13 @@ final class DiskTransfer {
 
     @Override
     void run(Session session) {
-      Target target = Target.of(session.varve(), name);
-      DiskView disk =
-          session
-              .varve()
-              .disks()
-              .register(target.pool(), target.name(), file.toAbsolutePath().normalize());
+      DiskAddress target = DiskAddress.parseDisk(name);
+      Disk disk =
+          session.call(
+              DiskOperations.REGISTER,
+              new RegisterDisk(target.pool(), target.disk(), file.toString()));
       session.answer(
-          Shapes.disk(disk),
+          disk,
           "disk %s: %s in place, %s, %s"
               .formatted(
                   disk.address(),
@@ -209,11 +148,9 @@ final class DiskTransfer {
 
     @Override
     void run(Session session) {
-      DiskAddress address = DiskAddress.parseDisk(disk);
-      DiskView before = session.varve().disks().show(address);
-      session.varve().disks().unregister(address);
+      Disk before = session.call(DiskOperations.UNREGISTER, DiskGroup.request(disk));
       session.answer(
-          Shapes.disk(before),
+          before,
           "%s: unregistered; the image remains at %s".formatted(before.address(), before.file()));
     }
   }
@@ -252,37 +189,43 @@ final class DiskTransfer {
           "compress a qcow2 FILE: zlib works everywhere; zstd is much faster and needs QEMU 5.1",
           "or newer"
         })
-    @Nullable Compression compress;
+    @Nullable CompressionType compress;
 
     @Option(names = "--replace", description = "overwrite FILE if it exists")
     boolean replace;
 
     @Override
     void run(Session session) throws Exception {
-      if (Files.isDirectory(file)) {
-        throw new UsageException(
-            file + " is a directory",
-            "give a file in it: "
-                + ShellWord.of(file.resolve(DiskAddress.parse(source).disk() + ".qcow2")));
+      try {
+        export(session, replace && !session.asks());
+      } catch (ApiException e) {
+        if (!replace || !session.asks() || !e.is("file-exists")) {
+          throw e;
+        }
+        if (session.confirmed("Overwrites " + file.toAbsolutePath().normalize() + ".")) {
+          export(session, true);
+        }
       }
-      LayerFormat declared = format == null ? formatOfName(file) : declared(format);
-      if (declared == null) {
-        throw new UsageException(
-            "cannot determine the format from the name %s".formatted(file),
-            "add --format qcow2 or --format raw");
-      }
-      Path target = file.toAbsolutePath().normalize();
-      if (replace && Files.exists(target) && !session.confirmed("Overwrites " + target + ".")) {
-        return;
-      }
-      long start = System.nanoTime();
-      ExportSpec spec = new ExportSpec(declared, replace, compress);
-      CloneOutcome outcome =
-          session.varve().disks().exportImage(DiskAddress.parse(source), target, spec);
+    }
+
+    private void export(Session session, boolean overwrite) {
+      DiskAddress from = DiskAddress.parse(source);
+      ExportedDisk exported =
+          session.call(
+              from.snapshot() == null ? DiskOperations.EXPORT : DiskOperations.EXPORT_SNAPSHOT,
+              new ExportDisk(
+                  from.pool(),
+                  from.disk(),
+                  from.snapshot(),
+                  file.toString(),
+                  format,
+                  overwrite,
+                  compress));
       session.answer(
-          Shapes.copy(outcome).with("file", target.toString()),
-          "%s: written to %s (%s)".formatted(source, target, declared.id()),
-          "  " + copied(session, outcome, start));
+          exported,
+          "%s: written to %s (%s)"
+              .formatted(source, exported.file(), Enums.word(exported.format())),
+          copied(session, List.of(exported.copy()), exported.durationMicros()));
     }
   }
 }

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.DeletedDisk;
+import io.varve.api.disk.DeletedDiskList;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.ListDeletedDisks;
+import io.varve.api.disk.UndeleteDisk;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DeletedDiskView;
-import io.varve.engine.model.DiskView;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -41,44 +44,40 @@ final class DiskUndelete extends Action {
 
   @Override
   void run(Session session) {
-    DiskView view = session.varve().disks().undelete(DiskAddress.parseDisk(disk), newName);
+    DiskAddress address = DiskAddress.parseDisk(disk);
+    Disk recovered =
+        session.call(
+            DiskOperations.UNDELETE, new UndeleteDisk(address.pool(), address.disk(), newName));
     session.answer(
-        Shapes.disk(view),
+        recovered,
         "%s: recovered%s, with %s"
             .formatted(
-                view.address(),
+                recovered.address(),
                 newName == null ? "" : ", was " + disk,
-                Count.of(view.snapshots(), "snapshot")),
-        "  " + view.file());
+                Count.of(recovered.snapshots(), "snapshot")),
+        "  " + recovered.file());
   }
 
-  /// Answers with the deleted disks of a pool, or of all.
+  /// Prints the deleted disks of a pool, or of all pools.
   static void list(Session session, @Nullable String pool) {
-    List<DeletedDiskView> deleted = session.varve().disks().deleted(pool);
+    DeletedDiskList list =
+        session.call(DiskOperations.LIST_DELETED, new ListDeletedDisks(pool, null, null));
     Table table =
         new Table(
             Column.left("DELETED"),
             Column.right("SNAPSHOTS"),
             Column.left("RECOVERABLE UNTIL"),
             Column.right("ON HOST"));
-    for (DeletedDiskView view : deleted) {
+    for (DeletedDisk each : list.deleted()) {
       table.row(
-          view.disk(),
-          view.snapshots(),
-          session.time(view.until()),
-          session.size(view.allocatedBytes()));
+          each.disk(),
+          each.snapshots(),
+          session.time(each.until()),
+          session.size(each.allocatedBytes()));
     }
     session.answer(
-        Shapes.list("deleted", deleted.stream().map(DiskUndelete::shape).toList()),
+        list,
         table,
         "no recoverable disks; to keep future deletes: varve pool set POOL --undelete-for 7d");
-  }
-
-  private static Shapes.Shape shape(DeletedDiskView view) {
-    return Shapes.shape()
-        .with("disk", view.disk())
-        .with("until", view.until().toString())
-        .with("snapshots", view.snapshots())
-        .with("allocatedBytes", view.allocatedBytes());
   }
 }

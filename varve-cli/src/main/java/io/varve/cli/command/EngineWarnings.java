@@ -5,6 +5,7 @@ import io.varve.api.Observer;
 import io.varve.cli.Terminal;
 import io.varve.cli.text.Words;
 import io.varve.engine.ProgressListener;
+import java.io.InputStream;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -23,6 +24,11 @@ final class EngineWarnings implements ProgressListener, Observer {
   EngineWarnings(Terminal terminal, ProgressListener progress) {
     this.terminal = terminal;
     this.progress = progress;
+  }
+
+  @Override
+  public InputStream input() {
+    return terminal.in();
   }
 
   @Override

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.job.Job;
+import io.varve.api.clone.CloneOperations;
+import io.varve.api.clone.FlattenClone;
+import io.varve.api.clone.Flattening;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.FlattenPreview;
-import io.varve.ops.job.JobResults;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -46,32 +46,20 @@ final class FlattenAction extends Action {
   @Override
   void run(Session session) {
     DiskAddress address = DiskAddress.parseDisk(disk);
-    FlattenPreview preview = session.varve().clones().previewFlatten(address);
+    Flattening result =
+        session.call(
+            dryRun ? CloneOperations.PREVIEW_FLATTEN : CloneOperations.FLATTEN,
+            new FlattenClone(address.pool(), address.disk(), background));
     List<String> lines = new ArrayList<>();
-    String id = dryRun ? null : session.varve().clones().flatten(address).toString();
-    if (id != null) {
-      Job job =
-          JobResults.of(
-              session.varve(),
-              background ? session.varve().jobs().show(id) : session.varve().jobs().run(id));
-      lines.addAll(LeftJobs.lines(session, List.of(job)));
-    }
-    lines.addFirst(
+    lines.add(
         "disk %s: reads %s of other disks; %s to be moved, %s to be allocated, %s to be freed"
             .formatted(
-                preview.disk(),
-                Count.of(preview.layers(), "layer"),
-                session.size(preview.movedBytes()),
-                session.size(preview.grownBytes()),
-                session.size(preview.freedBytes())));
-    session.answer(
-        Shapes.shape()
-            .with("disk", preview.disk())
-            .with("layers", preview.layers())
-            .with("movedBytes", preview.movedBytes())
-            .with("grownBytes", preview.grownBytes())
-            .with("freedBytes", preview.freedBytes())
-            .with("job", id),
-        lines);
+                result.disk(),
+                Count.of(result.layers(), "layer"),
+                session.size(result.movedBytes()),
+                session.size(result.grownBytes()),
+                session.size(result.freedBytes())));
+    lines.addAll(JobText.queued(session, result.jobResults()));
+    session.answer(result, lines);
   }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.model.DiskIo;
-import io.varve.engine.model.DiskSpec;
-import io.varve.engine.model.IoProbeRow;
-import io.varve.engine.model.IoProbeSpec;
+import io.varve.api.data.DataOperations;
+import io.varve.api.data.DiskIoCounters;
+import io.varve.api.data.IoProbe;
+import io.varve.api.data.ProbeIo;
+import io.varve.api.disk.DiskRequest;
+import io.varve.cli.text.Table;
 import io.varve.ops.ByteSize;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,9 +32,6 @@ import picocli.CommandLine.Parameters;
       "  varve io shop --probe --write-size 4K",
     })
 final class IoAction extends Action {
-  /// Smaller clusters cannot have subclusters.
-  private static final int LEAST_PARTED = 16 << 10;
-
   @Parameters(paramLabel = "DISK")
   String disk = "";
 
@@ -75,56 +72,42 @@ final class IoAction extends Action {
 
   @Override
   void run(Session session) {
-    DiskAddress address = DiskAddress.parseDisk(disk);
+    DiskRequest request = DiskGroup.request(disk);
     if (probe) {
-      probe(session, session.varve().disks().show(address).pool());
+      print(
+          session,
+          session.call(
+              DataOperations.PROBE_IO,
+              new ProbeIo(
+                  request.pool(), request.disk(), writes, writeSize, clusterSize, extendedL2)));
       return;
     }
-    DiskIo io = session.varve().data().io(address);
+    DiskIoCounters counters =
+        session.call(reset ? DataOperations.RESET_IO : DataOperations.SHOW_IO, request);
+    Table table = IoText.counters(session, counters.io());
     List<String> lines = new ArrayList<>();
     if (session.script()) {
-      lines.addAll(IoText.counters(session, io).forScripts());
+      lines.addAll(table.forScripts());
     } else {
       lines.add("disk %s, I/O through Varve since its creation or the last reset:".formatted(disk));
-      lines.addAll(session.table(IoText.counters(session, io), "  "));
+      lines.addAll(session.table(table, "  "));
     }
-    session.answer(Shapes.io(io).with("disk", disk), lines);
+    session.answer(counters, lines);
     if (reset) {
-      session.varve().data().resetIo(address);
       session.note("counters reset");
     }
   }
 
-  private void probe(Session session, String pool) {
-    if (writeSize > DiskSpec.DEFAULT_CLUSTER_SIZE * 1024L || clusterSize > Integer.MAX_VALUE) {
-      throw new UsageException("the probe size is too large", "choose sizes up to 2M");
-    }
-    boolean parted = extendedL2 == null ? likeNewLayers(session, pool) : extendedL2;
-    IoProbeSpec spec = new IoProbeSpec(writes, (int) writeSize, (int) clusterSize, parted);
-    List<IoProbeRow> rows = session.varve().data().ioProbe(pool, spec);
+  private static void print(Session session, IoProbe probe) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "host cost of one guest write of %s on %s clusters%s, pool %s"
             .formatted(
-                ByteSize.human(writeSize),
-                ByteSize.human(clusterSize),
-                parted ? " with subclusters" : "",
-                pool));
-    lines.addAll(IoText.probe(rows));
-    session.answer(
-        Shapes.shape()
-            .with("pool", pool)
-            .with("writes", writes)
-            .with("writeSize", writeSize)
-            .with("clusterSize", clusterSize)
-            .with("extendedL2", parted)
-            .with("rows", rows.stream().map(Shapes::probe).toList()),
-        lines);
-  }
-
-  private boolean likeNewLayers(Session session, String pool) {
-    return clusterSize >= LEAST_PARTED
-        && session.varve().pools().list().stream()
-            .anyMatch(each -> each.name().equals(pool) && each.extendedL2());
+                ByteSize.human(probe.writeSize()),
+                ByteSize.human(probe.clusterSize()),
+                probe.extendedL2() ? " with subclusters" : "",
+                probe.pool()));
+    lines.addAll(IoText.probe(probe.rows()));
+    session.answer(probe, lines);
   }
 }

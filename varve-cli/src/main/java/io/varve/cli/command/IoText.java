@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.data.GuestCounters;
+import io.varve.api.data.HostCounters;
+import io.varve.api.data.IoCounters;
+import io.varve.api.data.ProbePhase;
+import io.varve.api.data.ProbeRow;
+import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.DiskIo;
-import io.varve.engine.model.GuestIo;
-import io.varve.engine.model.HostIo;
-import io.varve.engine.model.IoProbeRow;
-import io.varve.engine.model.SnapshotKind;
 import io.varve.ops.ByteSize;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,37 +16,14 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// What guest I/O costs on the host, in words and tables. Every figure was counted by the storage.
-public final class IoText {
+final class IoText {
   /// Where the figures begin, behind the longest label.
   private static final int LABELS = 29;
 
   private IoText() {}
 
-  static DiskIo minus(DiskIo now, DiskIo before) {
-    GuestIo g = now.guest();
-    GuestIo b = before.guest();
-    HostIo h = now.host();
-    HostIo c = before.host();
-    return new DiskIo(
-        new GuestIo(
-            g.reads() - b.reads(),
-            g.readBytes() - b.readBytes(),
-            g.writes() - b.writes(),
-            g.writeBytes() - b.writeBytes(),
-            g.discards() - b.discards(),
-            g.flushes() - b.flushes()),
-        new HostIo(
-            h.reads() - c.reads(),
-            h.readBytes() - c.readBytes(),
-            h.writes() - c.writes(),
-            h.writeBytes() - c.writeBytes(),
-            h.flushes() - c.flushes(),
-            h.punches() - c.punches(),
-            h.punchedBytes() - c.punchedBytes()));
-  }
-
   /// One call's cost.
-  static List<String> sentence(Session session, DiskIo io) {
+  static List<String> sentence(Session session, IoCounters io) {
     return List.of(
         "  guest: %d reads (%s), %d writes (%s), %d flushes"
             .formatted(
@@ -64,7 +42,7 @@ public final class IoText {
   }
 
   /// The counters of a disk.
-  static Table counters(Session session, DiskIo io) {
+  static Table counters(Session session, IoCounters io) {
     Table table =
         new Table(
             Column.left(""),
@@ -74,8 +52,8 @@ public final class IoText {
             Column.right("WRITTEN"),
             Column.right("FLUSHES"),
             Column.right("PUNCHED"));
-    GuestIo guest = io.guest();
-    HostIo host = io.host();
+    GuestCounters guest = io.guest();
+    HostCounters host = io.host();
     table.row(
         "guest",
         guest.reads(),
@@ -107,11 +85,11 @@ public final class IoText {
 
   /// The experiment: for each moment, what one guest write cost, compute snapshots beside storage
   /// snapshots.
-  public static List<String> probe(List<IoProbeRow> rows) {
+  static List<String> probe(List<ProbeRow> rows) {
     List<String> lines = new ArrayList<>();
     lines.add(" ".repeat(LABELS) + "COW, compute snapshot            ROW, storage snapshot");
     for (boolean flushEach : new boolean[] {false, true}) {
-      List<IoProbeRow> part = rows.stream().filter(r -> r.flushEach() == flushEach).toList();
+      List<ProbeRow> part = rows.stream().filter(r -> r.flushEach() == flushEach).toList();
       if (!part.isEmpty()) {
         lines.addAll(probeTable(part, flushEach));
         lines.addAll(summary(part));
@@ -120,7 +98,7 @@ public final class IoText {
     return lines;
   }
 
-  private static List<String> probeTable(List<IoProbeRow> rows, boolean flushEach) {
+  private static List<String> probeTable(List<ProbeRow> rows, boolean flushEach) {
     Table table =
         new Table(
             Column.left(flushEach ? "each write flushed" : "one flush at the end"),
@@ -132,37 +110,37 @@ public final class IoText {
             Column.right("writes"),
             Column.right("   bytes"),
             Column.right("flush"));
-    for (IoProbeRow.Phase phase : IoProbeRow.Phase.values()) {
+    for (ProbePhase phase : ProbePhase.values()) {
       List<Object> cells = new ArrayList<>();
       cells.add(words(phase));
-      cells.addAll(cells(find(rows, phase, SnapshotKind.COMPUTE)));
-      cells.addAll(cells(find(rows, phase, SnapshotKind.STORAGE)));
+      cells.addAll(cells(find(rows, phase, KindOfSnapshot.COMPUTE)));
+      cells.addAll(cells(find(rows, phase, KindOfSnapshot.STORAGE)));
       table.row(cells.toArray());
     }
     return table.forPeople("");
   }
 
-  private static @Nullable IoProbeRow find(
-      List<IoProbeRow> rows, IoProbeRow.Phase phase, SnapshotKind kind) {
+  private static @Nullable ProbeRow find(
+      List<ProbeRow> rows, ProbePhase phase, KindOfSnapshot kind) {
     return rows.stream()
-        .filter(row -> row.phase() == phase && row.kind() == kind)
+        .filter(row -> row.phase() == phase && row.snapshotKind() == kind)
         .findFirst()
         .orElse(null);
   }
 
   /// What the table comes to: a change of what a snapshot holds, against one of what none does.
-  private static List<String> summary(List<IoProbeRow> rows) {
+  private static List<String> summary(List<ProbeRow> rows) {
     List<String> lines = new ArrayList<>();
-    for (SnapshotKind kind : List.of(SnapshotKind.COMPUTE, SnapshotKind.STORAGE)) {
-      IoProbeRow before = find(rows, IoProbeRow.Phase.CHANGE_IN_PLACE, kind);
-      IoProbeRow after = find(rows, IoProbeRow.Phase.FIRST_CHANGE_AFTER_SNAPSHOT, kind);
-      IoProbeRow fresh = find(rows, IoProbeRow.Phase.NEW_DATA, kind);
-      IoProbeRow freshAfter = find(rows, IoProbeRow.Phase.NEW_DATA_AFTER_SNAPSHOT, kind);
+    for (KindOfSnapshot kind : List.of(KindOfSnapshot.COMPUTE, KindOfSnapshot.STORAGE)) {
+      ProbeRow before = find(rows, ProbePhase.CHANGE_IN_PLACE, kind);
+      ProbeRow after = find(rows, ProbePhase.FIRST_CHANGE_AFTER_SNAPSHOT, kind);
+      ProbeRow fresh = find(rows, ProbePhase.NEW_DATA, kind);
+      ProbeRow freshAfter = find(rows, ProbePhase.NEW_DATA_AFTER_SNAPSHOT, kind);
       if (before != null && after != null && fresh != null && freshAfter != null) {
         lines.add(
             "%s: a first change takes %s times the I/Os and %s times the bytes; new data %s times"
                 .formatted(
-                    kind == SnapshotKind.COMPUTE ? "COW" : "ROW",
+                    kind == KindOfSnapshot.COMPUTE ? "COW" : "ROW",
                     ratio(calls(after), calls(before)),
                     ratio(bytes(after), bytes(before)),
                     ratio(calls(freshAfter), calls(fresh))));
@@ -171,24 +149,24 @@ public final class IoText {
     return lines;
   }
 
-  private static long calls(IoProbeRow row) {
-    return row.host().reads() + row.host().writes();
+  private static long calls(ProbeRow row) {
+    return row.io().host().reads() + row.io().host().writes();
   }
 
-  private static long bytes(IoProbeRow row) {
-    return row.host().readBytes() + row.host().writeBytes();
+  private static long bytes(ProbeRow row) {
+    return row.io().host().readBytes() + row.io().host().writeBytes();
   }
 
   private static String ratio(long after, long before) {
     return before == 0 ? "-" : String.format(Locale.ROOT, "%.1f", (double) after / before);
   }
 
-  private static List<Object> cells(@Nullable IoProbeRow row) {
-    if (row == null || row.guest().writes() == 0) {
+  private static List<Object> cells(@Nullable ProbeRow row) {
+    if (row == null || row.io().guest().writes() == 0) {
       return List.of("-", "-", "-", "-");
     }
-    long writes = row.guest().writes();
-    HostIo host = row.host();
+    long writes = row.io().guest().writes();
+    HostCounters host = row.io().host();
     return List.of(
         per(host.reads(), writes),
         per(host.writes(), writes),
@@ -200,7 +178,7 @@ public final class IoText {
     return String.format(Locale.ROOT, "%.2f", (double) count / writes);
   }
 
-  private static String words(IoProbeRow.Phase phase) {
+  private static String words(ProbePhase phase) {
     return switch (phase) {
       case NEW_DATA -> "new data, no snapshot";
       case CHANGE_IN_PLACE -> "change, no snapshot";

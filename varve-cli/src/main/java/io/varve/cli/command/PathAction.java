@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.DamagedException;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.model.DiskView;
-import java.nio.file.Path;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.DiskPath;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -28,16 +25,7 @@ final class PathAction extends Action {
 
   @Override
   void run(Session session) {
-    DiskAddress address = DiskAddress.parseDisk(disk);
-    Path path = session.varve().disks().path(address);
-    DiskView view = session.varve().disks().show(address);
-    if (view.problem() != null) {
-      throw new DamagedException(
-          ProblemCode.LAYER_MISSING,
-          "disk %s cannot be opened: %s".formatted(view.address(), view.problem()),
-          "Check the pool: varve doctor " + view.pool() + ".");
-    }
-    String file = path.toString();
-    session.answer(Shapes.shape().with("disk", view.address()).with("file", file), file);
+    DiskPath path = session.call(DiskOperations.SHOW_PATH, DiskGroup.request(disk));
+    session.answer(path, path.file());
   }
 }

@@ -1,86 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.DeletionPreview;
+import io.varve.api.disk.DeletionStep;
+import io.varve.api.disk.DiskDeletionPreview;
+import io.varve.api.disk.MergeDirection;
 import io.varve.cli.text.Words;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DeletePreview;
-import io.varve.engine.model.DeletePreview.Direction;
-import io.varve.engine.model.DeletePreview.Step;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/// What a delete would do, in words and as JSON.
+/// Describes what a delete would do.
 final class PreviewText {
   private PreviewText() {}
 
-  static void answer(Session session, List<DeletePreview> previews) {
+  static void answer(Session session, List<DeletionPreview> previews) {
+    answer(session, previews, preview -> lines(session, preview));
+  }
+
+  static void answerForDisks(Session session, List<DiskDeletionPreview> previews) {
+    answer(session, previews, preview -> ofDisk(session, preview));
+  }
+
+  private static <T extends Record> void answer(
+      Session session, List<T> previews, Function<T, List<String>> text) {
     List<String> lines = new ArrayList<>();
-    previews.forEach(preview -> lines.addAll(lines(session, preview)));
+    previews.forEach(preview -> lines.addAll(text.apply(preview)));
     lines.add("nothing was changed");
-    List<Shapes.Shape> shapes = previews.stream().map(PreviewText::shape).toList();
-    session.answer(shapes.size() == 1 ? shapes.getFirst() : Shapes.list("previews", shapes), lines);
+    session.answer(
+        previews.size() == 1 ? previews.getFirst() : Map.of("previews", previews), lines);
   }
 
-  /// The same for a disk with its snapshots.
-  static void answer(Session session, String disk, DeletePreview preview) {
-    List<String> lines = ofDisk(session, disk, preview);
-    lines.add("nothing was changed");
-    session.answer(shape(preview).with("disk", disk), lines);
+  /// For a disk that is deleted with its snapshots.
+  static List<String> ofDisk(Session session, DiskDeletionPreview preview) {
+    int snapshots = preview.preview().snapshots().size();
+    String what =
+        preview.disk() + (snapshots == 0 ? "" : " and its " + Count.of(snapshots, "snapshot"));
+    return lines(session, what, preview.preview());
   }
 
-  /// Lines for a disk that goes with its snapshots.
-  static List<String> ofDisk(Session session, String disk, DeletePreview preview) {
-    int snapshots = preview.snapshots().size();
-    String what = snapshots == 0 ? disk : disk + " and its " + Count.of(snapshots, "snapshot");
-    return lines(session, what, preview);
-  }
-
-  /// What else is worth knowing, as sentences that follow others.
-  static String notes(List<DeletePreview> previews) {
-    return previews.stream()
-        .flatMap(preview -> preview.notes().stream())
+  /// Notes as sentences to append to a question.
+  static String sentences(List<String> notes) {
+    return notes.stream()
         .map(note -> " " + Character.toUpperCase(note.charAt(0)) + note.substring(1) + ".")
         .collect(Collectors.joining());
   }
 
-  static Shapes.Shape shape(DeletePreview preview) {
-    return Shapes.shape()
-        .with("snapshots", preview.snapshots())
-        .with("freedBytes", preview.freedBytes())
-        .with("movedBytes", preview.movedBytes())
-        .with("freedInFileBytes", preview.freedInFileBytes())
-        .with("punchedBytes", preview.punchedBytes())
-        .with("steps", preview.steps().stream().map(PreviewText::step).toList())
-        .with("dependents", preview.dependents())
-        .with("notes", preview.notes());
-  }
-
-  private static Shapes.Shape step(Step step) {
-    Direction direction = step.direction();
-    return Shapes.shape()
-        .with("action", Shapes.word(step.action()))
-        .with("layers", step.layers())
-        .with("into", step.into())
-        .with("direction", direction == null ? null : Shapes.word(direction))
-        .with("movedBytes", step.movedBytes())
-        .with("freedBytes", step.freedBytes());
-  }
-
-  static List<String> lines(Session session, DeletePreview preview) {
+  static List<String> lines(Session session, DeletionPreview preview) {
     return lines(session, Words.names(preview.snapshots()), preview);
   }
 
-  private static List<String> lines(Session session, String what, DeletePreview preview) {
+  private static List<String> lines(Session session, String what, DeletionPreview preview) {
+    long freed = preview.freedBytes() + preview.freedInFileBytes() - preview.punchedBytes();
     List<String> lines = new ArrayList<>();
     lines.add(
         "deleting %s: %s, %s moved"
-            .formatted(
-                what,
-                SpaceText.freed(
-                    session,
-                    preview.freedBytes() + preview.freedInFileBytes() - preview.punchedBytes()),
-                session.size(preview.movedBytes())));
+            .formatted(what, SpaceText.freed(session, freed), session.size(preview.movedBytes())));
     preview.steps().forEach(step -> lines.add("  " + line(session, step)));
     if (preview.freedInFileBytes() > 0) {
       lines.add("  %s of it inside the image".formatted(session.size(preview.freedInFileBytes())));
@@ -92,7 +70,7 @@ final class PreviewText {
     return lines;
   }
 
-  private static String line(Session session, Step step) {
+  private static String line(Session session, DeletionStep step) {
     String layers = Words.names(step.layers());
     return switch (step.action()) {
       case REMOVE ->
@@ -103,7 +81,9 @@ final class PreviewText {
           "%s: merged %s %s, %s moved, %s"
               .formatted(
                   layers,
-                  step.direction() == null || step.direction() == Direction.UP ? "into" : "with",
+                  step.direction() == null || step.direction() == MergeDirection.UP
+                      ? "into"
+                      : "with",
                   step.into(),
                   session.size(step.movedBytes()),
                   SpaceText.freed(session, step.freedBytes()));

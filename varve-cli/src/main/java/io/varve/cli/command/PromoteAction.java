@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.DiskAddress;
+import io.varve.api.clone.CloneOperations;
+import io.varve.api.clone.PromotedClone;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.PromoteOutcome;
-import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -29,20 +28,16 @@ final class PromoteAction extends Action {
 
   @Override
   void run(Session session) {
-    PromoteOutcome done = session.varve().clones().promote(DiskAddress.parseDisk(disk));
-    String clone = done.disk().address();
-    List<String> lines = new ArrayList<>();
-    lines.add(
+    PromotedClone done = session.call(CloneOperations.PROMOTE, DiskGroup.request(disk));
+    List<String> taken = done.taken();
+    session.answer(
+        done,
         "disk %s: now owns %s of %s%s"
             .formatted(
-                clone,
-                done.snapshots().isEmpty()
-                    ? "the backing layers"
-                    : Count.of(done.snapshots().size(), "snapshot"),
+                done.disk().address(),
+                taken.isEmpty() ? "the backing layers" : Count.of(taken.size(), "snapshot"),
                 done.from(),
-                done.snapshots().isEmpty() ? "" : ": @" + String.join(", @", done.snapshots())));
-    lines.add("  %s is a clone of it, and can be deleted".formatted(done.from()));
-    session.answer(
-        Shapes.disk(done.disk()).with("from", done.from()).with("taken", done.snapshots()), lines);
+                taken.isEmpty() ? "" : ": @" + String.join(", @", taken)),
+        "  %s is a clone of it, and can be deleted".formatted(done.from()));
   }
 }

@@ -1,22 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.model.IoProbeRow;
-import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.SpaceView;
-import io.varve.engine.model.TreeNode;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.model.WhereExtent;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -52,17 +46,6 @@ final class Shapes {
 
   static List<String> ids(Collection<UUID> ids) {
     return ids.stream().map(UUID::toString).toList();
-  }
-
-  static Shape applied(ApplyOutcome outcome) {
-    return shape()
-        .with("snapshot", outcome.snapshot())
-        .with("already", outcome.already())
-        .with("moved", outcome.moved())
-        .with("verified", outcome.verified())
-        .with("records", outcome.totals().ranges())
-        .with("dataBytes", outcome.totals().dataBytes())
-        .with("zeroBytes", outcome.totals().zeroBytes());
   }
 
   static Shape disk(DiskView disk) {
@@ -181,35 +164,6 @@ final class Shapes {
         .with("troubles", taken.troubles());
   }
 
-  static Shape tree(SnapshotTree tree, Accounts accounts) {
-    return shape()
-        .with("disk", tree.disk().address())
-        .with("changedSinceParent", tree.changedSince())
-        .with(
-            "nodes",
-            tree.nodes().stream()
-                .map(node -> node(node).with("account", Accounts.shape(accounts.of(node))))
-                .toList());
-  }
-
-  private static Shape node(TreeNode node) {
-    return shape()
-        .with("id", node.id().toString())
-        .with("parent", node.parent() == null ? null : node.parent().toString())
-        .with("parentKnown", node.parentKnown())
-        .with("role", word(node.role()))
-        .with("kind", node.kind() == null ? null : word(node.kind()))
-        .with("name", node.name().isEmpty() ? null : node.name())
-        .with("disk", node.disk())
-        .with("youAreHere", node.youAreHere())
-        .with("automatic", node.automatic())
-        .with("children", node.children())
-        .with("created", node.created().toString())
-        .with("file", node.file().toString())
-        .with("written", node.written() == null ? null : node.written().toString())
-        .with("space", space(node.space()));
-  }
-
   static Shape deletion(String what, DeleteOutcome outcome) {
     return shape()
         .with("deleted", what)
@@ -233,49 +187,6 @@ final class Shapes {
         .with("copiedBytes", outcome.copiedBytes())
         .with("sharedBytes", outcome.sharedBytes())
         .with("skippedBytes", outcome.skippedBytes());
-  }
-
-  static Shape extent(WhereExtent extent) {
-    return shape()
-        .with("start", extent.start())
-        .with("length", extent.length())
-        .with("kind", word(extent.kind()))
-        .with("depth", extent.depth() < 0 ? null : extent.depth())
-        .with("layer", extent.layer() == null ? null : extent.layer().toString())
-        .with("layerName", extent.layerName().isEmpty() ? null : extent.layerName())
-        .with("hostOffset", extent.hostOffset() < 0 ? null : extent.hostOffset())
-        .with("file", extent.file() == null ? null : extent.file().toString());
-  }
-
-  static Shape io(DiskIo io) {
-    return shape()
-        .with(
-            "guest",
-            shape()
-                .with("reads", io.guest().reads())
-                .with("readBytes", io.guest().readBytes())
-                .with("writes", io.guest().writes())
-                .with("writeBytes", io.guest().writeBytes())
-                .with("discards", io.guest().discards())
-                .with("flushes", io.guest().flushes()))
-        .with(
-            "host",
-            shape()
-                .with("reads", io.host().reads())
-                .with("readBytes", io.host().readBytes())
-                .with("writes", io.host().writes())
-                .with("writeBytes", io.host().writeBytes())
-                .with("flushes", io.host().flushes())
-                .with("punches", io.host().punches())
-                .with("punchedBytes", io.host().punchedBytes()));
-  }
-
-  static Shape probe(IoProbeRow row) {
-    return shape()
-        .with("snapshotKind", word(row.kind()))
-        .with("phase", word(row.phase()))
-        .with("flushEach", row.flushEach())
-        .with("io", io(new DiskIo(row.guest(), row.host())));
   }
 
   /// The name of a constant as JSON and tables spell it: `STORAGE_SNAPSHOT` is `storage-snapshot`.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.DeletionPreview;
+import io.varve.api.snapshot.DeleteSnapshots;
+import io.varve.api.snapshot.SelectionPreview;
+import io.varve.api.snapshot.SnapshotOperations;
+import io.varve.api.snapshot.SnapshotSelection;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.DeletePreview;
-import java.util.ArrayList;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -58,50 +58,6 @@ final class SnapshotDelete extends Action {
 
   @Mixin SnapshotChoice choice = new SnapshotChoice();
 
-  @Override
-  void run(Session session) throws Exception {
-    Map<DiskAddress, List<DiskAddress>> byDisk = new LinkedHashMap<>();
-    if (choice.isFor(snapshots)) {
-      byDisk.putAll(choice.of(session, snapshots));
-      if (byDisk.isEmpty()) {
-        session.answer(
-            Shapes.list(how.dryRun ? "previews" : "deletions", List.of()), choice.none());
-        return;
-      }
-    } else {
-      for (DiskAddress address : addresses()) {
-        for (DiskAddress one : session.varve().snapshots().select(address)) {
-          byDisk.computeIfAbsent(one.diskOnly(), _ -> new ArrayList<>()).add(one);
-        }
-      }
-    }
-    if (!how.dryRun && !session.asks() && isPlain(byDisk)) {
-      delete(session, byDisk, byDisk.values().stream().map(SnapshotDelete::names).toList());
-      return;
-    }
-    List<DeletePreview> previews = new ArrayList<>();
-    for (List<DiskAddress> ofOne : byDisk.values()) {
-      previews.add(session.varve().snapshots().preview(ofOne));
-    }
-    if (how.dryRun) {
-      PreviewText.answer(session, previews);
-    } else if (session.confirmed(question(previews))) {
-      delete(session, byDisk, previews.stream().map(DeletePreview::snapshots).toList());
-    }
-  }
-
-  /// True if nothing has to be looked up before the delete. To look at what it moves takes a third
-  /// as long as the delete itself, which refuses all of one disk or nothing.
-  private static boolean isPlain(Map<DiskAddress, List<DiskAddress>> byDisk) {
-    return byDisk.size() == 1
-        && byDisk.values().iterator().next().stream()
-            .noneMatch(each -> String.valueOf(each.snapshot()).startsWith("#"));
-  }
-
-  private static List<String> names(List<DiskAddress> snapshots) {
-    return snapshots.stream().map(each -> each.disk() + "@" + each.snapshot()).toList();
-  }
-
   /// `DISK@NAME`, or `DISK NAME`, as different tools have taught people.
   private List<DiskAddress> addresses() {
     if (snapshots.size() == 2 && !snapshots.getFirst().contains("@")) {
@@ -110,36 +66,54 @@ final class SnapshotDelete extends Action {
     return snapshots.stream().map(DiskAddress::parseSnapshot).toList();
   }
 
-  private static String question(List<DeletePreview> previews) {
-    List<String> names = previews.stream().flatMap(p -> p.snapshots().stream()).toList();
-    long readers = previews.stream().mapToLong(p -> p.dependents().size()).sum();
+  @Override
+  void run(Session session) throws Exception {
+    List<String> selected;
+    if (choice.isFor(snapshots)) {
+      SnapshotSelection selection = choice.select(session, snapshots);
+      selected = selection.snapshots();
+      if (selected.isEmpty()) {
+        session.answer(
+            Map.of(how.dryRun ? "previews" : "deletions", List.of()),
+            selection.skipped().isEmpty() ? "no snapshot matches" : "no other snapshot matches");
+        return;
+      }
+    } else {
+      selected = addresses().stream().map(DiskAddress::toString).toList();
+    }
+    if (how.dryRun || session.asks()) {
+      SelectionPreview preview =
+          session.call(SnapshotOperations.PREVIEW_SELECTION, request(selected));
+      if (how.dryRun) {
+        PreviewText.answer(session, preview.previews());
+        return;
+      }
+      if (!session.confirmed(question(preview.previews()))) {
+        return;
+      }
+      // Ranges are not expanded again, so that exactly what was confirmed is deleted.
+      selected = preview.snapshots();
+    }
+    DeletionText.answer(
+        session, session.call(SnapshotOperations.DELETE_SELECTION, request(selected)));
+  }
+
+  private DeleteSnapshots request(List<String> selected) {
+    return new DeleteSnapshots(selected, true, how.grace(), how.background);
+  }
+
+  private static String question(List<DeletionPreview> previews) {
+    List<String> names = previews.stream().flatMap(each -> each.snapshots().stream()).toList();
+    long dependents = previews.stream().mapToLong(each -> each.dependents().size()).sum();
     return "Deletes %s.%s%s"
         .formatted(
             names.size() == 1
                 ? "snapshot " + names.getFirst()
                 : "the snapshots " + Words.names(names),
-            readers == 0
+            dependents == 0
                 ? ""
-                : " Its dependents are not affected (%s).".formatted(Count.of(readers, "node")),
-            PreviewText.notes(previews));
-  }
-
-  private void delete(
-      Session session, Map<DiskAddress, List<DiskAddress>> byDisk, List<List<String>> shown) {
-    List<DeleteChoice.Deleted> deleted = new ArrayList<>();
-    Iterator<List<String>> names = shown.iterator();
-    // All names first: a job may take one of them away itself.
-    for (List<DiskAddress> ofOne : byDisk.values()) {
-      DeleteOutcome outcome = session.varve().snapshots().delete(ofOne, how.grace);
-      List<String> each = names.next();
-      deleted.add(new DeleteChoice.Deleted(Words.names(each), String.join(", ", each), outcome));
-    }
-    DeleteChoice.Told told = how.finish(session, deleted);
-    if (!session.json() && deleted.stream().anyMatch(each -> !each.outcome().jobs().isEmpty())) {
-      told.lines().addAll(HeldSpace.lines(session, byDisk.keySet()));
-    }
-    session.answer(
-        deleted.size() == 1 ? told.shapes().getFirst() : Shapes.list("deletions", told.shapes()),
-        told.lines());
+                : " Its dependents are not affected (%s).".formatted(Count.of(dependents, "node")),
+            PreviewText.sentences(
+                previews.stream().flatMap(each -> each.notes().stream()).toList()));
   }
 }

@@ -1,27 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.files.CopiedFiles;
+import io.varve.api.files.CopyFiles;
+import io.varve.api.files.DownloadFiles;
+import io.varve.api.files.FileEntry;
+import io.varve.api.files.FileKind;
+import io.varve.api.files.FileList;
+import io.varve.api.files.FileOperations;
+import io.varve.api.files.FileSource;
+import io.varve.api.files.GuestVolume;
+import io.varve.api.files.ListFiles;
 import io.varve.cli.UsageException;
-import io.varve.cli.files.GuestFile;
-import io.varve.cli.files.GuestFileSystem;
-import io.varve.cli.files.Volume;
-import io.varve.cli.files.VolumeChoice;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// The command line of [GuestFileSystem].
+/// `varve snapshot files`.
 @Command(
     name = "files",
     description = {
@@ -75,94 +78,92 @@ final class SnapshotFiles extends Action {
   @Option(names = "--volume", paramLabel = "VG/LV", description = "LVM logical volume to read")
   @Nullable String volume;
 
+  @Option(
+      names = "--stdout",
+      description = "write the file to standard output; a directory is written as a tar archive")
+  boolean stdout;
+
   @Override
   void run(Session session) throws IOException {
     DiskAddress address = DiskAddress.parseSnapshot(snapshot);
-    GuestFileSystem.requireAbsolute(path);
-    Path target = to;
-    if (target != null) {
-      GuestFileSystem.requireNew(target);
+    String name = SnapshotGroup.nameOf(address);
+    if (stdout && (to != null || session.json())) {
+      throw new UsageException("--stdout excludes --to and --json", "use only one of them");
     }
-    if (partition != null && volume != null) {
-      throw new UsageException(
-          "--partition and --volume are mutually exclusive", "use only one of them");
+    if (stdout) {
+      Downloads.requireRedirect(session, "... > FILE, or ... | tar -x");
+      Downloads.print(
+          session,
+          session.call(
+              FileOperations.DOWNLOAD,
+              new DownloadFiles(address.pool(), address.disk(), name, path, partition, volume)));
+      return;
     }
-    VolumeChoice choice = new VolumeChoice(partition, volume);
     session.looking("reading " + snapshot);
-    try (GuestFileSystem files =
-        GuestFileSystem.open(session.varve(), address, choice, session.terminal().environment())) {
-      if (choice.isDefault()) {
-        noteOtherVolumes(session, files);
-      }
-      files.warnings().forEach(each -> session.note("warning: " + each));
-      if (target == null) {
-        list(session, files);
-      } else {
-        copy(session, files, target);
-      }
+    if (to == null) {
+      print(
+          session,
+          session.call(
+              FileOperations.LIST,
+              new ListFiles(
+                  address.pool(),
+                  address.disk(),
+                  name,
+                  path,
+                  partition,
+                  volume,
+                  null,
+                  null,
+                  null)));
+    } else {
+      print(
+          session,
+          session.call(
+              FileOperations.COPY,
+              new CopyFiles(
+                  address.pool(), address.disk(), name, path, partition, volume, to.toString())));
     }
   }
 
-  private static void noteOtherVolumes(Session session, GuestFileSystem files) {
-    List<Volume> others = new ArrayList<>(files.volumes());
-    others.remove(files.volume());
-    if (!others.isEmpty()) {
-      session.note("note: reading volume " + files.volume().describe());
-      session.note("  other volumes (--partition, --volume): " + Volume.describe(others));
+  private void note(Session session, FileSource source) {
+    List<GuestVolume> others = new ArrayList<>(source.volumes());
+    others.remove(source.volume());
+    if (partition == null && volume == null && !others.isEmpty()) {
+      session.note("note: reading volume " + source.volume().describe());
+      session.note("  other volumes (--partition, --volume): " + GuestVolume.describe(others));
     }
+    source.warnings().forEach(each -> session.note("warning: " + each));
   }
 
-  private void list(Session session, GuestFileSystem files) throws IOException {
-    List<GuestFile> entries = files.list(path);
+  private void print(Session session, FileList list) {
+    note(session, list.source());
     Table table = new Table(Column.left("NAME"), Column.right("SIZE"));
-    entries.forEach(each ->
-        table.row(
-            each.name() + each.kind().mark(), each.isFolder() ? "" : session.size(each.size())));
-    Map<String, Object> json = json(files);
-    json.put(
-        "files",
-        entries.stream()
-            .map(each ->
-                Shapes.shape()
-                    .with("name", each.name())
-                    .with("folder", each.isFolder())
-                    .with("kind", each.kind().word())
-                    .with("size", each.size()))
-            .toList());
-    session.answer(json, table, path + " is empty");
-  }
-
-  private void copy(Session session, GuestFileSystem files, Path target) throws IOException {
-    Path absolute = target.toAbsolutePath();
-    List<String> leftOut = files.copy(path, absolute);
-    List<String> lines = new ArrayList<>();
-    lines.add("copied %s from %s to %s".formatted(path, snapshot, target));
-    if (Files.isSymbolicLink(absolute)) {
-      lines.add("  it is a link; for the content, copy " + Files.readSymbolicLink(absolute));
+    for (FileEntry each : list.files()) {
+      table.row(each.name() + mark(each.kind()), each.folder() ? "" : session.size(each.size()));
     }
-    leftOut.forEach(each -> lines.add("  left out special file: " + each));
-    Map<String, Object> json = json(files);
-    json.put("to", absolute.toString());
-    json.put("leftOut", leftOut);
-    session.answer(json, lines);
+    session.answer(list, table, path + " is empty");
   }
 
-  private Map<String, Object> json(GuestFileSystem files) {
-    Map<String, Object> json = new LinkedHashMap<>();
-    json.put("snapshot", snapshot);
-    json.put("path", path);
-    json.put("volume", json(files.volume()));
-    json.put("volumes", files.volumes().stream().map(SnapshotFiles::json).toList());
-    json.put("journal", Shapes.word(files.journal()));
-    json.put("warnings", files.warnings());
-    return json;
+  /// As in `ls -F`.
+  private static String mark(FileKind kind) {
+    return switch (kind) {
+      case FILE -> "";
+      case FOLDER -> "/";
+      case LINK -> "@";
+      case FIFO -> "|";
+      case SOCKET -> "=";
+      case DEVICE -> "#";
+    };
   }
 
-  private static Object json(Volume volume) {
-    return Shapes.shape()
-        .with("partition", volume.partition())
-        .with("logicalVolume", volume.logicalVolume())
-        .with("type", volume.type())
-        .with("problem", volume.problem());
+  private void print(Session session, CopiedFiles copied) {
+    note(session, copied.source());
+    List<String> lines = new ArrayList<>();
+    lines.add("copied %s from %s to %s".formatted(path, snapshot, to));
+    if (copied.linkTarget() != null) {
+      lines.add("  it is a link; for the content, copy " + copied.linkTarget());
+    }
+    copied.leftOut().forEach(each -> lines.add("  left out special file: " + each));
+    session.answer(copied, lines);
   }
 }

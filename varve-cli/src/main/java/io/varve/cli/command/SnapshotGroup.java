@@ -1,29 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.ChainStatus;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.ShowChain;
+import io.varve.api.snapshot.CreateSnapshot;
+import io.varve.api.snapshot.DiskTree;
+import io.varve.api.snapshot.DiskTreeList;
+import io.varve.api.snapshot.ListSnapshotTrees;
+import io.varve.api.snapshot.Remark;
+import io.varve.api.snapshot.RequestedKind;
+import io.varve.api.snapshot.RevertDisk;
+import io.varve.api.snapshot.RevertPreview;
+import io.varve.api.snapshot.RevertedDisk;
+import io.varve.api.snapshot.Snapshot;
+import io.varve.api.snapshot.SnapshotDetails;
+import io.varve.api.snapshot.SnapshotOperations;
+import io.varve.api.snapshot.SnapshotRequest;
+import io.varve.api.snapshot.TakenSnapshot;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.VarveException;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.HoldView;
-import io.varve.engine.model.SnapshotKind;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotRemark;
-import io.varve.engine.model.SnapshotTree;
-import io.varve.engine.model.SnapshotView;
-import io.varve.engine.model.SpaceAccount;
-import io.varve.engine.model.VmSnapshotView;
-import java.nio.file.Path;
-import java.time.Duration;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.UUID;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -50,7 +57,7 @@ import picocli.CommandLine.Parameters;
       SnapshotFiles.class,
       DiffAction.class,
       SnapshotGroup.Revert.class,
-      SnapshotLabels.Hold.class,
+      SnapshotLabels.PlaceHold.class,
       SnapshotLabels.Release.class,
       SnapshotLabels.Rename.class,
       Remarks.Set.class,
@@ -70,6 +77,15 @@ final class SnapshotGroup {
           "'%s' and '%s' both name a snapshot".formatted(first, second), "give DISK@NAME once");
     }
     return DiskAddress.parseDisk(first).at(second);
+  }
+
+  /// The snapshot's name in an address that [#address] returned.
+  static String nameOf(DiskAddress snapshot) {
+    return Objects.requireNonNull(snapshot.snapshot());
+  }
+
+  static SnapshotRequest request(DiskAddress snapshot) {
+    return new SnapshotRequest(snapshot.pool(), snapshot.disk(), nameOf(snapshot));
   }
 
   /// Takes a snapshot.
@@ -104,40 +120,43 @@ final class SnapshotGroup {
         paramLabel = "KIND",
         defaultValue = "auto",
         description = "auto (chosen by the pool), storage or compute (default: auto)")
-    SnapshotKindChoice kind = SnapshotKindChoice.AUTO;
+    RequestedKind kind = RequestedKind.AUTO;
 
     @Mixin Remarks.Given remark = new Remarks.Given();
 
     @Override
     void run(Session session) {
       DiskAddress address = address(snapshot, name);
-      remark.check(session);
-      long start = System.nanoTime();
-      SnapshotView made =
-          session
-              .varve()
-              .snapshots()
-              .create(address.diskOnly(), String.valueOf(address.snapshot()), kind);
-      Duration time = Elapsed.since(start);
-      remark.note(session, List.of(address));
+      TakenSnapshot taken =
+          session.call(
+              SnapshotOperations.CREATE,
+              new CreateSnapshot(
+                  address.pool(),
+                  address.disk(),
+                  nameOf(address),
+                  kind,
+                  remark.text,
+                  remark.expires));
       if (session.json()) {
-        Path file = NewFile.of(session, List.of(made.disk())).getFirst();
-        session.answer(Shapes.taken(made, file));
+        session.answer(taken);
         return;
       }
-      DiskView disk = session.varve().disks().show(DiskAddress.parseDisk(made.disk()));
+      Snapshot made = taken.snapshot();
+      ChainStatus chain =
+          session.call(
+              DiskOperations.SHOW_CHAIN,
+              new ShowChain(address.pool(), address.disk(), made.name(), false));
       List<String> lines = new ArrayList<>();
       lines.add(
-          "%s@%s: %s snapshot in %s; index %s, data copied 0 B"
+          "%s: %s snapshot in %s; index %s, data copied 0 B"
               .formatted(
-                  made.disk(),
-                  made.name(),
-                  Shapes.word(made.kind()),
-                  Elapsed.human(time),
+                  made.address(),
+                  Enums.word(made.kind()),
+                  Elapsed.ofMicros(Objects.requireNonNull(taken.durationMicros())),
                   session.size(made.space().indexBytes())));
-      lines.addAll(NewFile.lines(disk));
-      session.answer(Shapes.taken(made, disk.file()), lines);
-      VmDepth.noteAfter(session, address, disk);
+      lines.addAll(NewFile.lines(made.disk(), chain.poolKind(), taken.diskFile()));
+      session.answer(taken, lines);
+      VmDepth.note(session, chain);
     }
   }
 
@@ -181,47 +200,23 @@ final class SnapshotGroup {
     @Option(names = "--all-clones", description = "list every clone instead of their number")
     boolean allClones;
 
-    /// Null where a pool has the name, and no disk.
-    private static @Nullable SnapshotTree ofDisk(Session session, Filter filter, String disk) {
-      try {
-        return session.varve().snapshots().tree(DiskAddress.parseDisk(disk), true);
-      } catch (VarveException e) {
-        if (filter.isPool(session.varve())) {
-          return null;
-        }
-        throw e;
-      }
-    }
-
     @Override
     void run(Session session) {
       if (deleted) {
         UndeleteAction.list(session, disk == null ? null : DiskAddress.parseDisk(disk));
         return;
       }
-      List<SnapshotTree> trees = new ArrayList<>();
-      Filter filter = new Filter(disk);
-      SnapshotTree one = disk == null || filter.isPattern() ? null : ofDisk(session, filter, disk);
-      if (one != null) {
-        trees.add(one);
-      } else {
-        for (DiskView each : filter.disks(session.varve())) {
-          if (each.snapshots() > 0) {
-            DiskAddress address = DiskAddress.disk(each.pool(), each.name());
-            trees.add(session.varve().snapshots().tree(address, true));
-          }
-        }
+      boolean withAccounts = space || session.script() || session.json();
+      if (withAccounts) {
+        session.looking("reading the indexes");
       }
+      DiskTreeList list =
+          session.call(
+              SnapshotOperations.LIST_TREES,
+              new ListSnapshotTrees(disk, !withAccounts, null, null));
+      TreeText text = new TreeText(session, allClones, space);
       List<String> lines = new ArrayList<>();
-      List<Shapes.Shape> shapes = new ArrayList<>();
-      for (SnapshotTree tree : trees) {
-        DiskView top = tree.disk();
-        Accounts accounts =
-            space || session.script() || session.json()
-                ? Accounts.ofFamily(session, DiskAddress.disk(top.pool(), top.name()))
-                : Accounts.NONE;
-        TreeText text = new TreeText(session, allClones, accounts);
-        shapes.add(Shapes.tree(tree, accounts));
+      for (DiskTree tree : session.json() ? List.<DiskTree>of() : list.trees()) {
         if (session.script()) {
           lines.addAll(text.forScripts(tree));
         } else {
@@ -229,10 +224,13 @@ final class SnapshotGroup {
           lines.addAll(text.forPeople(tree));
         }
       }
-      if (trees.isEmpty() && !session.script()) {
-        lines.add(filter.nothing("no snapshots yet: varve snapshot create DISK@NAME"));
+      if (list.trees().isEmpty() && !session.script()) {
+        lines.add(
+            disk == null
+                ? "no snapshots yet: varve snapshot create DISK@NAME"
+                : "nothing matches '" + disk + "'");
       }
-      session.answer(Shapes.list("trees", shapes), lines);
+      session.answer(list, lines);
     }
   }
 
@@ -255,62 +253,47 @@ final class SnapshotGroup {
     @Override
     void run(Session session) {
       DiskAddress address = address(snapshot, name);
-      SnapshotView view = session.varve().snapshots().show(address);
-      SpaceAccount account = Accounts.of(session, address.diskOnly().at(view.name()));
-      HoldView hold = SnapshotLabels.of(session, view);
-      SnapshotRemark remark = Remarks.of(session, view);
-      VmSnapshotView state = session.varve().vms().stateOf(address).orElse(null);
-      session.answer(
-          Shapes.snapshot(view)
-              .with("state", state == null ? null : Shapes.vmState(state))
-              .with("account", Accounts.shape(account))
-              .with("hold", hold == null ? null : SnapshotLabels.shape(hold))
-              .with("remark", Remarks.shape(remark)),
-          lines(session, view, state, account, new FoundSnapshot(view, null, remark, hold)));
+      session.looking("reading the index of " + address);
+      SnapshotDetails details = session.call(SnapshotOperations.SHOW, request(address));
+      Snapshot shown = details.snapshot();
+      List<String> lines = new ArrayList<>();
+      lines.add("snapshot " + shown.address() + (shown.current() ? "  (you are here)" : ""));
+      lines.addAll(session.table(facts(session, details), "  "));
+      session.answer(details, lines);
     }
 
-    private static List<String> lines(
-        Session session,
-        SnapshotView view,
-        @Nullable VmSnapshotView state,
-        @Nullable SpaceAccount account,
-        FoundSnapshot found) {
-      HoldView hold = found.hold();
+    private static Table facts(Session session, SnapshotDetails details) {
+      Snapshot shown = details.snapshot();
       Table facts = new Table(Column.left(""), Column.left(""));
-      facts.row("kind", Shapes.word(view.kind()) + (view.automatic() ? ", taken by Varve" : ""));
-      facts.row("taken", session.time(view.created()));
-      if (state != null) {
-        facts.row("state", VmText.state(state));
+      facts.row("kind", Enums.word(shown.kind()) + (shown.automatic() ? ", taken by Varve" : ""));
+      facts.row("taken", session.time(shown.created()));
+      if (details.state() != null) {
+        facts.row("state", VmText.state(details.state()));
       }
       facts.row(
           "parent",
-          !view.parentKnown() ? "not recorded" : view.parent() == null ? "-" : view.parent());
-      facts.row("size", view.size() < 0 ? "-" : session.size(view.size()));
-      facts.row("file", view.file());
-      if (view.kind() == SnapshotKind.STORAGE && view.size() >= 0) {
-        ChangedSnapshot.line(session, view.file(), view.disk().replaceFirst("/.*", ""))
-            .ifPresent(line -> facts.row("problem", line));
-      }
-      if (view.internalId() != null) {
-        facts.row("id in file", view.internalId());
-      }
-      facts.row("space", SpaceText.line(session, view.space()));
-      Accounts.facts(session, facts, account);
-      if (hold != null) {
-        facts.row("held", SnapshotLabels.line(session, hold));
-      }
-      if (!found.remark().equals(SnapshotRemark.NONE)) {
+          shown.parentKnown() ? Objects.requireNonNullElse(shown.parent(), "-") : "not recorded");
+      facts.row("size", shown.size() < 0 ? "-" : session.size(shown.size()));
+      facts.row("file", shown.file());
+      if (details.written() != null) {
         facts.row(
-            "notes", Remarks.line(session, new FoundSnapshot(view, null, found.remark(), null)));
+            "problem",
+            ChangedSnapshot.line(session, details.written(), Addresses.pool(shown.disk())));
       }
-      facts.row("backs", Count.of(view.children(), "layer"));
-      facts.row("clones", view.clones().isEmpty() ? "none" : Words.names(view.clones()));
-      List<String> lines = new ArrayList<>();
-      lines.add(
-          "snapshot %s@%s%s"
-              .formatted(view.disk(), view.name(), view.current() ? "  (you are here)" : ""));
-      lines.addAll(session.table(facts, "  "));
-      return lines;
+      if (shown.internalId() != null) {
+        facts.row("id in file", shown.internalId());
+      }
+      facts.row("space", SpaceText.line(session, shown.space()));
+      SpaceText.facts(session, facts, details.account());
+      if (details.hold() != null) {
+        facts.row("held", SnapshotLabels.line(session, details.hold()));
+      }
+      if (!details.remark().equals(Remark.NONE)) {
+        facts.row("notes", Remarks.line(session, details.remark(), false, shown.clones()));
+      }
+      facts.row("backs", Count.of(shown.children(), "layer"));
+      facts.row("clones", shown.clones().isEmpty() ? "none" : Words.names(shown.clones()));
+      return facts;
     }
   }
 
@@ -351,45 +334,44 @@ final class SnapshotGroup {
     @Override
     void run(Session session) throws Exception {
       DiskAddress address = address(snapshot, name);
-      // What a killed program left decides whether there is something to ask.
-      session.varve().disks().finish(address.diskOnly());
-      DiskView before = session.varve().disks().show(address.diskOnly());
-      SnapshotView target = session.varve().snapshots().show(address);
-      LeftBehind left = LeftBehind.of(session, List.of(before));
-      if (keepAs == null && before.changedSince()) {
-        session.varve().disks().requireUnused(address);
-        if (!session.confirmed(question(before, String.valueOf(address.snapshot()), left))) {
+      RevertDisk request =
+          new RevertDisk(address.pool(), address.disk(), nameOf(address), keepAs, true);
+      if (keepAs == null && session.asks()) {
+        RevertPreview preview = session.call(SnapshotOperations.PREVIEW_REVERT, request);
+        if (preview.discardsChanges() && !session.confirmed(question(preview))) {
           return;
         }
       }
-      long start = System.nanoTime();
-      Set<UUID> known = LeftJobs.before(session, before.pool());
-      DiskView after = session.varve().snapshots().revert(address, keepAs);
+      RevertedDisk reverted = session.call(SnapshotOperations.REVERT, request);
+      Disk disk = reverted.disk();
       List<String> lines = new ArrayList<>();
       if (keepAs != null) {
-        lines.add("%s@%s: saved the previous state".formatted(after.address(), keepAs));
+        lines.add("%s@%s: saved the previous state".formatted(disk.address(), keepAs));
       }
       lines.add(
           "%s: reverted to @%s in %s"
-              .formatted(after.address(), address.snapshot(), Elapsed.human(Elapsed.since(start))));
-      lines.addAll(NewFile.lines(after));
-      if (target.kind() == SnapshotKind.STORAGE) {
-        ChangedSnapshot.line(session, target.file(), after.pool())
-            .ifPresent(line -> lines.add("  note: @" + target.name() + " was " + line));
+              .formatted(
+                  disk.address(), request.snapshot(), Elapsed.ofMicros(reverted.durationMicros())));
+      lines.addAll(NewFile.lines(disk));
+      if (reverted.snapshotWritten() != null) {
+        lines.add(
+            "  note: @%s was %s"
+                .formatted(
+                    request.snapshot(),
+                    ChangedSnapshot.line(session, reverted.snapshotWritten(), disk.pool())));
       }
-      lines.addAll(left.lines());
-      List<UUID> jobs = LeftJobs.since(session, after.pool(), known);
-      session.answer(Shapes.disk(after).with("jobs", Shapes.ids(jobs)), lines);
-      session.also(LeftJobs.lines(session, LeftJobs.run(session, jobs, background)));
+      lines.addAll(RevertText.recoverable(session, reverted.recoverable()));
+      session.answer(reverted, lines);
+      JobText.finish(session, reverted.jobResults(), background);
     }
 
-    private static String question(DiskView disk, String to, LeftBehind left) {
+    private static String question(RevertPreview preview) {
       return "Reverts %s to @%s. What was written since %s %s."
           .formatted(
-              disk.address(),
-              to,
-              disk.parent() == null ? "it was created" : "@" + disk.parent(),
-              left.fate());
+              preview.disk(),
+              preview.snapshot(),
+              preview.since() == null ? "it was created" : "@" + preview.since(),
+              RevertText.fate(preview.recoverableSeconds()));
     }
   }
 }

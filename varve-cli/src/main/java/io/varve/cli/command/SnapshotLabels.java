@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.snapshot.Hold;
 import io.varve.api.snapshot.HoldSnapshot;
+import io.varve.api.snapshot.RenameSnapshot;
+import io.varve.api.snapshot.Snapshot;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.HoldView;
-import io.varve.engine.model.SnapshotView;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -16,29 +16,12 @@ import picocli.CommandLine.Parameters;
 final class SnapshotLabels {
   private SnapshotLabels() {}
 
-  static Object shape(HoldView hold) {
-    return Shapes.shape()
-        .with("snapshot", hold.snapshot())
-        .with("holder", hold.holder().isEmpty() ? null : hold.holder())
-        .with("reason", hold.reason().isEmpty() ? null : hold.reason())
-        .with("since", hold.since().toString());
-  }
-
-  /// The hold on a snapshot, or null.
-  static @Nullable HoldView of(Session session, SnapshotView view) {
-    String full = view.disk() + "@" + view.name();
-    return session.varve().snapshots().holds(DiskAddress.parseDisk(view.disk())).stream()
-        .filter(hold -> hold.snapshot().equals(full))
-        .findFirst()
-        .orElse(null);
-  }
-
-  static String line(Session session, HoldView hold) {
+  static String line(Session session, Hold hold) {
     return "%s, since %s%s"
         .formatted(
-            hold.holder().isEmpty() ? "by an unknown holder" : "by " + hold.holder(),
+            hold.holder() == null ? "by an unknown holder" : "by " + hold.holder(),
             session.time(hold.since()),
-            hold.reason().isEmpty() ? "" : ": " + hold.reason());
+            hold.reason() == null ? "" : ": " + hold.reason());
   }
 
   /// Holds a snapshot.
@@ -54,7 +37,7 @@ final class SnapshotLabels {
         "  varve snapshot hold shop@quarter --reason 'audit until March'",
         "  varve snapshot release shop@quarter",
       })
-  static final class Hold extends Action {
+  static final class PlaceHold extends Action {
     @Parameters(index = "0", paramLabel = "DISK@NAME")
     String snapshot = "";
 
@@ -73,20 +56,14 @@ final class SnapshotLabels {
     @Override
     void run(Session session) {
       DiskAddress address = SnapshotGroup.address(snapshot, name);
-      io.varve.api.snapshot.Hold hold =
+      Hold hold =
           session.call(
               SnapshotOperations.HOLD,
               new HoldSnapshot(
-                  address.pool(), address.disk(), String.valueOf(address.snapshot()), by, reason));
-      HoldView view =
-          new HoldView(
-              hold.snapshot(),
-              Objects.requireNonNullElse(hold.holder(), ""),
-              Objects.requireNonNullElse(hold.reason(), ""),
-              hold.since());
+                  address.pool(), address.disk(), SnapshotGroup.nameOf(address), by, reason));
       session.answer(
           hold,
-          "%s: held %s".formatted(hold.snapshot(), line(session, view)),
+          "%s: held %s".formatted(hold.snapshot(), line(session, hold)),
           "  release it with: varve snapshot release " + hold.snapshot());
     }
   }
@@ -106,11 +83,11 @@ final class SnapshotLabels {
 
     @Override
     void run(Session session) {
-      DiskAddress address = SnapshotGroup.address(snapshot, name);
-      session.varve().snapshots().release(address);
-      SnapshotView view = session.varve().snapshots().show(address);
-      session.answer(
-          Shapes.snapshot(view), "%s@%s: no longer held".formatted(view.disk(), view.name()));
+      Snapshot released =
+          session.call(
+              SnapshotOperations.RELEASE,
+              SnapshotGroup.request(SnapshotGroup.address(snapshot, name)));
+      session.answer(released, released.address() + ": no longer held");
     }
   }
 
@@ -137,10 +114,12 @@ final class SnapshotLabels {
     @Override
     void run(Session session) {
       DiskAddress address = DiskAddress.parseSnapshot(snapshot);
-      SnapshotView view = session.varve().snapshots().rename(address, newName);
-      session.answer(
-          Shapes.snapshot(view),
-          "%s@%s: was @%s".formatted(view.disk(), view.name(), address.snapshot()));
+      Snapshot renamed =
+          session.call(
+              SnapshotOperations.RENAME,
+              new RenameSnapshot(
+                  address.pool(), address.disk(), SnapshotGroup.nameOf(address), newName));
+      session.answer(renamed, "%s: was @%s".formatted(renamed.address(), address.snapshot()));
     }
   }
 }

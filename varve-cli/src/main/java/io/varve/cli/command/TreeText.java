@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.Account;
+import io.varve.api.disk.LayerSpace;
+import io.varve.api.snapshot.DiskTree;
+import io.varve.api.snapshot.SnapshotNode;
+import io.varve.api.snapshot.TreeRole;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.TreeLines;
-import io.varve.engine.model.NodeRole;
-import io.varve.engine.model.SnapshotTree;
-import io.varve.engine.model.SpaceAccount;
-import io.varve.engine.model.SpaceView;
-import io.varve.engine.model.TreeNode;
+import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,8 +23,8 @@ final class TreeText {
   private static final int CLONES_NAMED = 4;
 
   /// What one line shows: a node, or many clones in one.
-  private record Item(TreeNode first, List<TreeNode> all) {
-    static Item of(TreeNode node) {
+  private record Item(SnapshotNode first, List<SnapshotNode> all) {
+    static Item of(SnapshotNode node) {
       return new Item(node, List.of(node));
     }
 
@@ -34,22 +35,22 @@ final class TreeText {
 
   private final Session session;
   private final boolean allClones;
-  private final Accounts accounts;
+  private final boolean withAccounts;
 
   /// @param allClones names each clone, however many there are
-  /// @param accounts of the nodes; with [Accounts#NONE] people see no columns for them
-  TreeText(Session session, boolean allClones, Accounts accounts) {
+  /// @param withAccounts adds the columns EXCLUSIVE and IF DELETED
+  TreeText(Session session, boolean allClones, boolean withAccounts) {
     this.session = session;
     this.allClones = allClones;
-    this.accounts = accounts;
+    this.withAccounts = withAccounts;
   }
 
-  List<String> forPeople(SnapshotTree tree) {
-    Map<UUID, List<TreeNode>> children = new HashMap<>();
-    List<TreeNode> roots = new ArrayList<>();
-    Map<UUID, TreeNode> byId = new HashMap<>();
+  List<String> forPeople(DiskTree tree) {
+    Map<UUID, List<SnapshotNode>> children = new HashMap<>();
+    List<SnapshotNode> roots = new ArrayList<>();
+    Map<UUID, SnapshotNode> byId = new HashMap<>();
     tree.nodes().forEach(node -> byId.put(node.id(), node));
-    for (TreeNode node : tree.nodes()) {
+    for (SnapshotNode node : tree.nodes()) {
       if (node.parent() == null || !byId.containsKey(node.parent())) {
         roots.add(node);
       } else {
@@ -59,13 +60,13 @@ final class TreeText {
     List<Column> columns =
         new ArrayList<>(
             List.of(
-                Column.left(tree.disk().address()),
+                Column.left(tree.disk()),
                 Column.left("KIND"),
                 Column.left("TAKEN"),
                 Column.right("DATA"),
                 Column.right("INDEX"),
                 Column.right("ON HOST")));
-    if (accounts != Accounts.NONE) {
+    if (withAccounts) {
       columns.add(Column.right("EXCLUSIVE"));
       columns.add(Column.right("IF DELETED"));
     }
@@ -82,17 +83,17 @@ final class TreeText {
   }
 
   /// Snapshots by time, then the disk itself, then clones by name; many become one line.
-  private List<Item> below(@Nullable List<TreeNode> nodes) {
+  private List<Item> below(@Nullable List<SnapshotNode> nodes) {
     if (nodes == null) {
       return List.of();
     }
     List<Item> items = new ArrayList<>();
-    nodes.stream().filter(n -> n.role() != NodeRole.ACTIVE).map(Item::of).forEach(items::add);
-    nodes.stream().filter(TreeNode::youAreHere).map(Item::of).forEach(items::add);
-    List<TreeNode> clones =
+    nodes.stream().filter(n -> n.role() != TreeRole.ACTIVE).map(Item::of).forEach(items::add);
+    nodes.stream().filter(SnapshotNode::youAreHere).map(Item::of).forEach(items::add);
+    List<SnapshotNode> clones =
         nodes.stream()
-            .filter(n -> n.role() == NodeRole.ACTIVE && !n.youAreHere())
-            .sorted(Comparator.comparing(TreeNode::disk))
+            .filter(n -> n.role() == TreeRole.ACTIVE && !n.youAreHere())
+            .sorted(Comparator.comparing(SnapshotNode::disk))
             .toList();
     if (clones.size() > CLONES_NAMED && !allClones) {
       items.add(new Item(clones.getFirst(), clones));
@@ -102,11 +103,13 @@ final class TreeText {
     return items;
   }
 
-  private void row(Table table, SnapshotTree tree, TreeLines.Line<Item> line) {
-    TreeNode node = line.node().first();
-    SpaceView space =
-        line.node().all().stream().map(TreeNode::space).reduce(SpaceView.NONE, SpaceView::plus);
-    boolean snapshot = node.role() == NodeRole.SNAPSHOT;
+  private void row(Table table, DiskTree tree, TreeLines.Line<Item> line) {
+    SnapshotNode node = line.node().first();
+    LayerSpace space =
+        line.node().all().stream()
+            .map(SnapshotNode::space)
+            .reduce(LayerSpace.NONE, LayerSpace::plus);
+    boolean snapshot = node.role() == TreeRole.SNAPSHOT;
     List<Object> cells =
         new ArrayList<>(
             List.of(
@@ -116,7 +119,7 @@ final class TreeText {
                 session.size(space.dataBytes()),
                 session.size(space.indexBytes()),
                 session.size(space.allocatedBytes())));
-    if (accounts != Accounts.NONE) {
+    if (withAccounts) {
       cells.add(onlyHere(line.node()));
       cells.add(ifDeleted(line.node()));
     }
@@ -125,8 +128,8 @@ final class TreeText {
 
   private String onlyHere(Item item) {
     long bytes = 0;
-    for (TreeNode node : item.all()) {
-      SpaceAccount account = accounts.of(node);
+    for (SnapshotNode node : item.all()) {
+      Account account = node.account();
       if (account == null) {
         return "-";
       }
@@ -138,9 +141,9 @@ final class TreeText {
   /// Of many clones each gives back its own.
   private String ifDeleted(Item item) {
     long bytes = 0;
-    for (TreeNode node : item.all()) {
-      SpaceAccount account = accounts.of(node);
-      Long freed = account == null ? null : account.freedIfDeleted();
+    for (SnapshotNode node : item.all()) {
+      Account account = node.account();
+      Long freed = account == null ? null : account.freedIfDeletedBytes();
       if (freed == null) {
         return "-";
       }
@@ -149,8 +152,8 @@ final class TreeText {
     return session.size(bytes);
   }
 
-  private String label(SnapshotTree tree, Item item) {
-    TreeNode node = item.first();
+  private String label(DiskTree tree, Item item) {
+    SnapshotNode node = item.first();
     if (item.many()) {
       return "%d clones: %s to %s"
           .formatted(
@@ -158,32 +161,30 @@ final class TreeText {
     }
     return switch (node.role()) {
       case SNAPSHOT ->
-          (node.disk().equals(tree.disk().address()) ? "" : shortName(node.disk()))
-              + "@"
-              + node.name();
+          (node.disk().equals(tree.disk()) ? "" : shortName(node.disk())) + "@" + node.name();
       case RETIRED -> "(deleted, still read by %d)".formatted(node.children());
       case DELETED -> "(deleted, recoverable)";
       case ACTIVE ->
           node.youAreHere()
               ? (session.unicode() ? "● " : "* ")
                   + "you are here"
-                  + (tree.changedSince() ? "" : " (unchanged)")
+                  + (tree.changedSinceParent() ? "" : " (unchanged)")
               : "clone " + shortName(node.disk());
     };
   }
 
   /// What is wrong with a node stands there, and the table puts it below the row.
-  private String kind(SnapshotTree tree, TreeNode node) {
+  private String kind(DiskTree tree, SnapshotNode node) {
     if (node.written() != null) {
       return "! " + ChangedSnapshot.words(session, node.written());
     }
-    return node.role() == NodeRole.SNAPSHOT && node.kind() != null
-        ? Shapes.word(node.kind())
+    return node.role() == TreeRole.SNAPSHOT && node.kind() != null
+        ? Enums.word(node.kind())
         : role(tree, node);
   }
 
-  private static String role(SnapshotTree tree, TreeNode node) {
-    String problem = node.youAreHere() ? tree.disk().problem() : null;
+  private static String role(DiskTree tree, SnapshotNode node) {
+    String problem = node.youAreHere() ? tree.problem() : null;
     if (problem != null) {
       return "! " + problem;
     }
@@ -200,8 +201,8 @@ final class TreeText {
     return address.substring(address.indexOf('/') + 1);
   }
 
-  List<String> forScripts(SnapshotTree tree) {
-    Map<UUID, TreeNode> byId = new HashMap<>();
+  List<String> forScripts(DiskTree tree) {
+    Map<UUID, SnapshotNode> byId = new HashMap<>();
     tree.nodes().forEach(node -> byId.put(node.id(), node));
     Table table =
         new Table(
@@ -217,22 +218,22 @@ final class TreeText {
             Column.right("REFERENCED"),
             Column.right("EXCLUSIVE"),
             Column.right("FREED IF DELETED"));
-    for (TreeNode node : tree.nodes()) {
-      TreeNode parent = node.parent() == null ? null : byId.get(node.parent());
-      SpaceAccount account = accounts.of(node);
+    for (SnapshotNode node : tree.nodes()) {
+      SnapshotNode parent = node.parent() == null ? null : byId.get(node.parent());
+      Account account = node.account();
       table.row(
           node.disk(),
-          node.name().isEmpty() ? "-" : node.name(),
-          parent == null || parent.name().isEmpty() ? "-" : parent.name(),
-          node.kind() == null ? "-" : Shapes.word(node.kind()),
-          node.youAreHere() ? "here" : Shapes.word(node.role()),
+          node.name() == null ? "-" : node.name(),
+          parent == null || parent.name() == null ? "-" : parent.name(),
+          node.kind() == null ? "-" : Enums.word(node.kind()),
+          node.youAreHere() ? "here" : Enums.word(node.role()),
           session.time(node.created()),
           session.size(node.space().dataBytes()),
           session.size(node.space().indexBytes()),
           session.size(node.space().allocatedBytes()),
           account == null ? "-" : session.size(account.referencedBytes()),
           account == null ? "-" : session.size(account.exclusiveBytes()),
-          Accounts.freed(session, account));
+          SpaceText.orDash(session, account == null ? null : account.freedIfDeletedBytes()));
     }
     return table.forScripts();
   }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.snapshot.DeletedSnapshot;
+import io.varve.api.snapshot.DeletedSnapshotList;
+import io.varve.api.snapshot.ListDeletedSnapshots;
+import io.varve.api.snapshot.Snapshot;
+import io.varve.api.snapshot.SnapshotOperations;
+import io.varve.api.snapshot.UndeleteSnapshot;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.DeletedView;
-import io.varve.engine.model.SnapshotView;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -44,41 +47,40 @@ final class UndeleteAction extends Action {
   @Override
   void run(Session session) {
     DiskAddress address = SnapshotGroup.address(snapshot, name);
-    SnapshotView view = session.varve().snapshots().undelete(address, newName);
+    Snapshot recovered =
+        session.call(
+            SnapshotOperations.UNDELETE,
+            new UndeleteSnapshot(
+                address.pool(), address.disk(), SnapshotGroup.nameOf(address), newName));
     session.answer(
-        Shapes.snapshot(view),
-        "%s@%s: recovered%s"
-            .formatted(view.disk(), view.name(), newName == null ? "" : ", was " + address));
+        recovered,
+        "%s: recovered%s"
+            .formatted(recovered.address(), newName == null ? "" : ", was " + address));
   }
 
-  /// Answers with the deleted snapshots of a disk, or of all.
+  /// Prints the deleted snapshots of a disk, or of all disks.
   static void list(Session session, @Nullable DiskAddress disk) {
-    List<DeletedView> deleted = session.varve().snapshots().deleted(disk);
+    DeletedSnapshotList list =
+        session.call(
+            SnapshotOperations.LIST_DELETED,
+            new ListDeletedSnapshots(
+                disk == null ? null : disk.pool(), disk == null ? null : disk.disk(), null, null));
     Table table =
         new Table(
             Column.left("DELETED"),
             Column.left("TAKEN"),
             Column.left("RECOVERABLE UNTIL"),
             Column.right("ON HOST"));
-    for (DeletedView view : deleted) {
+    for (DeletedSnapshot each : list.deleted()) {
       table.row(
-          view.disk() + "@" + view.name(),
-          session.time(view.created()),
-          session.time(view.until()),
-          session.size(view.allocatedBytes()));
+          each.address(),
+          session.time(each.created()),
+          session.time(each.until()),
+          session.size(each.allocatedBytes()));
     }
     session.answer(
-        Shapes.list("deleted", deleted.stream().map(UndeleteAction::shape).toList()),
+        list,
         table,
         "no recoverable snapshots; to keep future deletes: varve pool set POOL --undelete-for 7d");
-  }
-
-  private static Shapes.Shape shape(DeletedView view) {
-    return Shapes.shape()
-        .with("disk", view.disk())
-        .with("name", view.name())
-        .with("created", view.created().toString())
-        .with("until", view.until().toString())
-        .with("allocatedBytes", view.allocatedBytes());
   }
 }

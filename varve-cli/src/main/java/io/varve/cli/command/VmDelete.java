@@ -46,7 +46,7 @@ final class VmDelete extends Action {
   @Option(names = "--undefine", description = "also delete the libvirt definition")
   boolean undefine;
 
-  @Mixin DeleteChoice choice = new DeleteChoice();
+  @Mixin LegacyDeleteChoice choice = new LegacyDeleteChoice();
 
   /// The snapshot, or null for the whole VM.
   private @Nullable String state;
@@ -77,9 +77,9 @@ final class VmDelete extends Action {
     previews.forEach((disk, preview) -> {
       lines.addAll(
           state == null
-              ? PreviewText.ofDisk(session, disk.toString(), preview)
-              : PreviewText.lines(session, preview));
-      shapes.add(PreviewText.shape(preview).with("disk", disk.toString()));
+              ? LegacyPreviewText.ofDisk(session, disk.toString(), preview)
+              : LegacyPreviewText.lines(session, preview));
+      shapes.add(LegacyPreviewText.shape(preview).with("disk", disk.toString()));
     });
     lines.addAll(memory(session, vm));
     List<ExcludedDisk> kept = kept(session.varve().vms().show(vm));
@@ -103,7 +103,7 @@ final class VmDelete extends Action {
   }
 
   private String question(Session session, String vm, Map<DiskAddress, DeletePreview> previews) {
-    String notes = PreviewText.notes(List.copyOf(previews.values()));
+    String notes = LegacyPreviewText.notes(List.copyOf(previews.values()));
     if (state != null) {
       return "Deletes snapshot %s@%s of %s.%s"
           .formatted(vm, state, Count.of(previews.size(), "disk"), notes);
@@ -142,13 +142,13 @@ final class VmDelete extends Action {
         snapshot == null
             ? session.varve().vms().delete(vm, new VmDeleteSpec(choice.grace, undefine))
             : session.varve().vms().delete(vm, snapshot, choice.grace);
-    DeleteChoice.Told told =
+    LegacyDeleteChoice.Told told =
         choice.finish(
             session,
             deleted.entrySet().stream()
                 .map(each -> {
                   String name = each.getKey() + (snapshot == null ? "" : "@" + snapshot);
-                  return new DeleteChoice.Deleted(name, name, each.getValue());
+                  return new LegacyDeleteChoice.Deleted(name, name, each.getValue());
                 })
                 .toList());
     List<String> lines = told.lines();

@@ -91,7 +91,7 @@ final class VmSnapshots {
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
 
-    @Mixin Remarks.Given remark = new Remarks.Given();
+    @Mixin LegacyRemarks.Given remark = new LegacyRemarks.Given();
 
     @Override
     void run(Session session) {
@@ -109,14 +109,14 @@ final class VmSnapshots {
               .toList());
       List<String> names = taken.disks().stream().map(each -> each.disk()).toList();
       if (session.json()) {
-        List<Path> files = NewFile.of(session, names);
+        List<Path> files = LegacyNewFile.of(session, names);
         session.answer(Shapes.vmSnapshot(taken, spec, files));
         return;
       }
       List<DiskView> disks = now(session, names);
       List<Path> files = disks.stream().map(DiskView::file).toList();
       session.answer(Shapes.vmSnapshot(taken, spec, files), VmText.taken(taken, spec, disks));
-      disks.forEach(disk -> VmDepth.note(session, disk));
+      disks.forEach(disk -> LegacyVmDepth.note(session, disk));
     }
   }
 
@@ -197,7 +197,7 @@ final class VmSnapshots {
         lines.add("  warning: " + after.problem());
       }
       if (!session.json()) {
-        now(session, inPools(after)).forEach(disk -> lines.addAll(NewFile.lines(disk)));
+        now(session, inPools(after)).forEach(disk -> lines.addAll(LegacyNewFile.lines(disk)));
         lines.addAll(left.lines());
         lines.addAll(
             VmStandstill.isInside(session, after)

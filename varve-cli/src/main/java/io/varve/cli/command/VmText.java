@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.VmSnapshot;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
@@ -15,6 +16,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.ops.Enums;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -163,7 +165,7 @@ final class VmText {
     lines.addAll(excluded("not in the snapshot", taken.excluded()));
 
     taken.troubles().forEach(trouble -> lines.add("  warning: " + trouble));
-    now.forEach(disk -> lines.addAll(NewFile.lines(disk)));
+    now.forEach(disk -> lines.addAll(LegacyNewFile.lines(disk)));
     return lines;
   }
 
@@ -279,6 +281,12 @@ final class VmText {
   }
 
   /// What is noted of the state that the snapshot of a disk belongs to.
+  static String state(VmSnapshot state) {
+    return consistency(
+        Enums.convert(Objects.requireNonNull(state.asked()), Consistency.class),
+        Enums.convert(Objects.requireNonNull(state.reached()), Consistency.class));
+  }
+
   static String state(VmSnapshotView state) {
     return consistency(
         Objects.requireNonNull(state.asked()), Objects.requireNonNull(state.reached()));

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.data.DataOperations;
+import io.varve.api.data.Extent;
+import io.varve.api.data.ExtentList;
+import io.varve.api.data.LocateRange;
+import io.varve.api.data.StorageKind;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.WhereExtent;
-import io.varve.image.ExtentKind;
-import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -42,30 +45,25 @@ final class WhereAction extends Action {
   @Option(names = "--data", description = "omit unallocated ranges")
   boolean dataOnly;
 
+  private static String offset(Session session, long bytes) {
+    return session.options().exact ? Long.toString(bytes) : "0x" + Long.toHexString(bytes);
+  }
+
   @Override
   void run(Session session) {
     DiskAddress address = DiskAddress.parse(source);
-    long from = offset == null ? 0 : offset;
-    long bytes = length != null ? length : offset != null ? 1 : size(session, address);
-    List<WhereExtent> extents =
-        session.varve().data().where(address, from, bytes).stream()
-            .filter(extent -> !dataOnly || extent.kind() != ExtentKind.NONE)
-            .toList();
-    session.answer(
-        Shapes.shape()
-            .with("source", source)
-            .with("extents", extents.stream().map(Shapes::extent).toList()),
-        table(session, extents),
-        "nothing: the range is unallocated in every layer and reads as zeros");
-  }
-
-  private static long size(Session session, DiskAddress address) {
-    return address.snapshot() == null
-        ? session.varve().disks().show(address).size()
-        : session.varve().snapshots().show(address).size();
-  }
-
-  private static Table table(Session session, List<WhereExtent> extents) {
+    ExtentList list =
+        session.call(
+            DataOperations.LOCATE,
+            new LocateRange(
+                address.pool(),
+                address.disk(),
+                address.snapshot(),
+                offset,
+                length,
+                dataOnly,
+                null,
+                null));
     Table table =
         new Table(
             Column.right("GUEST OFFSET"),
@@ -74,23 +72,22 @@ final class WhereAction extends Action {
             Column.left("LAYER"),
             Column.right("HOST OFFSET"),
             Column.left("FILE"));
-    for (WhereExtent extent : extents) {
+    for (Extent extent : list.extents()) {
       table.row(
           offset(session, extent.start()),
           session.size(extent.length()),
           words(extent.kind()),
-          extent.layerName().isEmpty() ? "-" : extent.layerName(),
-          extent.hostOffset() < 0 ? "-" : offset(session, extent.hostOffset()),
-          extent.file() == null ? "-" : extent.file().getFileName());
+          Objects.requireNonNullElse(extent.layerName(), "-"),
+          extent.hostOffset() == null ? "-" : offset(session, extent.hostOffset()),
+          extent.file() == null
+              ? "-"
+              : extent.file().substring(extent.file().lastIndexOf('/') + 1));
     }
-    return table;
+    session.answer(
+        list, table, "nothing: the range is unallocated in every layer and reads as zeros");
   }
 
-  private static String offset(Session session, long bytes) {
-    return session.options().exact ? Long.toString(bytes) : "0x" + Long.toHexString(bytes);
-  }
-
-  private static String words(ExtentKind kind) {
+  private static String words(StorageKind kind) {
     return switch (kind) {
       case DATA -> "data";
       case ZERO -> "zero";

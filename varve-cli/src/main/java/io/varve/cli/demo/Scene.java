@@ -2,12 +2,12 @@
 package io.varve.cli.demo;
 
 import io.varve.cli.Terminal;
-import io.varve.cli.io.Tool;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.Varve;
 import io.varve.ops.ByteSize;
+import io.varve.ops.io.Tool;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

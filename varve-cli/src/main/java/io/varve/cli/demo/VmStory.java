@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.demo;
 
-import io.varve.cli.io.Tool;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.Varve;
+import io.varve.ops.io.Tool;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

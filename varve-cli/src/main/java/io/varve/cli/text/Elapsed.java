@@ -28,6 +28,10 @@ public final class Elapsed {
     return "%d h %d min".formatted(whole / 3600, whole % 3600 / 60);
   }
 
+  public static String ofMicros(long micros) {
+    return human(Duration.ofNanos(micros * 1000));
+  }
+
   /// The time since `startNanos`, a reading of [System#nanoTime()].
   public static Duration since(long startNanos) {
     return Duration.ofNanos(System.nanoTime() - startNanos);

@@ -3,9 +3,9 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.disk.Deletion;
+import io.varve.api.disk.DeletionOutcome;
 import io.varve.cli.Terminal;
-import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.DeleteOutcome.How;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.util.List;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 class DeletionTextTest {
-  private static List<String> lines(DeleteOutcome outcome) {
+  private static List<String> lines(Deletion deletion) {
     Root root =
         new Root(
             new Terminal(
@@ -24,13 +24,26 @@ class DeletionTextTest {
                 Terminal.Tty.NONE,
                 Map.of()));
     Session session = Session.of(new CommandLine(root).getCommandSpec());
-    return DeletionText.lines(session, "d@s", outcome);
+    return DeletionText.lines(session, deletion);
   }
 
   @Test
   void saysWhatWasFreedAndWhatWasMoved() {
     assertThat(
-            lines(new DeleteOutcome(How.MERGED, 4096, 1024, 0, 0, true, 2, List.of(), List.of())))
+            lines(
+                new Deletion(
+                    "d@s",
+                    DeletionOutcome.MERGED,
+                    4096,
+                    1024,
+                    0,
+                    0,
+                    true,
+                    2,
+                    List.of(),
+                    List.of(),
+                    null,
+                    List.of("d@s"))))
         .containsExactly(
             "d@s: deleted and merged: 1 KiB moved, 4 KiB freed",
             "  2 retired layers deleted with it");
@@ -39,7 +52,20 @@ class DeletionTextTest {
   @Test
   void saysThatAMergeTookMoreThanItGaveBack() {
     assertThat(
-            lines(new DeleteOutcome(How.MERGED, -4096, 1024, 0, 0, true, 0, List.of(), List.of())))
+            lines(
+                new Deletion(
+                    "d@s",
+                    DeletionOutcome.MERGED,
+                    -4096,
+                    1024,
+                    0,
+                    0,
+                    true,
+                    0,
+                    List.of(),
+                    List.of(),
+                    null,
+                    List.of("d@s"))))
         .containsExactly("d@s: deleted and merged: 1 KiB moved, 4 KiB more used");
   }
 
@@ -47,8 +73,19 @@ class DeletionTextTest {
   void saysWhatAStoreWithoutHolesDoes() {
     assertThat(
             lines(
-                new DeleteOutcome(
-                    How.FREED_IN_FILE, 0, 0, 65536, 0, false, 0, List.of(), List.of())))
+                new Deletion(
+                    "d@s",
+                    DeletionOutcome.FREED_IN_FILE,
+                    0,
+                    0,
+                    65536,
+                    0,
+                    false,
+                    0,
+                    List.of(),
+                    List.of(),
+                    null,
+                    List.of("d@s"))))
         .containsExactly(
             "d@s: deleted; 64 KiB freed inside the image for reuse; the storage cannot punch"
                 + " holes");
@@ -58,8 +95,19 @@ class DeletionTextTest {
   void saysWhatWentBackToTheStore() {
     assertThat(
             lines(
-                new DeleteOutcome(
-                    How.FREED_IN_FILE, 0, 0, 65536, 65536, true, 0, List.of(), List.of())))
+                new Deletion(
+                    "d@s",
+                    DeletionOutcome.FREED_IN_FILE,
+                    0,
+                    0,
+                    65536,
+                    65536,
+                    true,
+                    0,
+                    List.of(),
+                    List.of(),
+                    null,
+                    List.of("d@s"))))
         .containsExactly(
             "d@s: deleted; 64 KiB freed inside the image, 64 KiB of it returned to the file"
                 + " system");

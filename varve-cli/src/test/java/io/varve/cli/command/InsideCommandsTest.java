@@ -203,11 +203,11 @@ class InsideCommandsTest {
         .containsEntry("code", "disk-exists")
         .containsKey("cure");
     assertThat(post("/pools/p/disks", Map.of("name", "c", "size", "8M", "colour", "red"), 400))
-        .containsEntry("detail", "createDisk does not accept 'colour'");
+        .containsEntry("detail", "createDisk does not accept `colour`");
     assertThat(post("/jobs/--help/run", Map.of(), 400).get("detail").toString())
         .contains("begins with a dash");
     assertThat(post("/pools/p/disks", Map.of("name", "c"), 400))
-        .containsEntry("detail", "'size' is missing");
+        .containsEntry("detail", "`size` is missing");
   }
 
   @Test
@@ -276,7 +276,7 @@ class InsideCommandsTest {
         .containsEntry("job", null);
     Object job = post("/pools/p/disks/b/flatten", Map.of("background", true), 200).get("job");
     String wait = "/jobs/" + job + "/wait";
-    assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "'timeout' is missing");
+    assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "`timeout` is missing");
     assertThat(JsonText.objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
         .containsEntry("state", "done");
   }

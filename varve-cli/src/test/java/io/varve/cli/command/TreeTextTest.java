@@ -3,9 +3,9 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.snapshot.DiskTree;
+import io.varve.api.snapshot.SnapshotNode;
 import io.varve.cli.Terminal;
-import io.varve.engine.model.SnapshotTree;
-import io.varve.engine.model.TreeNode;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -15,13 +15,13 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 class TreeTextTest {
-  private static final List<TreeNode> NODES =
+  private static final List<SnapshotNode> NODES =
       List.of(
-          Views.snapshot("monday", null, 3),
-          Views.snapshot("tuesday", "monday", 1),
-          Views.here("tuesday"),
-          Views.snapshot("plan-b", "monday", 0),
-          Views.clone("desk", "monday"));
+          Nodes.snapshot("monday", null, 3),
+          Nodes.snapshot("tuesday", "monday", 1),
+          Nodes.here("tuesday"),
+          Nodes.snapshot("plan-b", "monday", 0),
+          Nodes.clone("desk", "monday"));
 
   private static Session session(boolean unicode) {
     Root root =
@@ -36,13 +36,12 @@ class TreeTextTest {
     return Session.of(new CommandLine(root).getCommandSpec());
   }
 
-  private static SnapshotTree tree(List<TreeNode> nodes) {
-    return new SnapshotTree(Views.disk("shop", 3, "tuesday"), nodes, true);
+  private static DiskTree tree(List<SnapshotNode> nodes) {
+    return new DiskTree("main/shop", true, null, nodes);
   }
 
-  private static String drawn(boolean unicode, List<TreeNode> nodes) {
-    return String.join(
-            "\n", new TreeText(session(unicode), false, Accounts.NONE).forPeople(tree(nodes)))
+  private static String drawn(boolean unicode, List<SnapshotNode> nodes) {
+    return String.join("\n", new TreeText(session(unicode), false, false).forPeople(tree(nodes)))
         + "\n";
   }
 
@@ -67,17 +66,17 @@ class TreeTextTest {
 
   @Test
   void namesADeletedLayerByItsReaders() {
-    List<TreeNode> nodes =
-        List.of(Views.retired("old", null, 2), Views.here("old"), Views.clone("desk", "old"));
+    List<SnapshotNode> nodes =
+        List.of(Nodes.retired("old", null, 2), Nodes.here("old"), Nodes.clone("desk", "old"));
     assertThat(drawn(true, nodes)).contains("(deleted, still read by 2)").contains("retired");
   }
 
   @Test
   void drawsManyClonesAsOneLine() {
-    List<TreeNode> nodes = new ArrayList<>(List.of(Views.snapshot("monday", null, 101)));
-    nodes.add(Views.here("monday"));
+    List<SnapshotNode> nodes = new ArrayList<>(List.of(Nodes.snapshot("monday", null, 101)));
+    nodes.add(Nodes.here("monday"));
     for (int i = 1; i <= 100; i++) {
-      nodes.add(Views.clone("desk-%03d".formatted(i), "monday"));
+      nodes.add(Nodes.clone("desk-%03d".formatted(i), "monday"));
     }
     assertThat(drawn(true, nodes).lines())
         .hasSize(4)
@@ -85,13 +84,12 @@ class TreeTextTest {
         .asString()
         .startsWith("└─ 100 clones: desk-001 to desk-100")
         .contains("104857600");
-    assertThat(new TreeText(session(true), true, Accounts.NONE).forPeople(tree(nodes)))
-        .hasSize(103);
+    assertThat(new TreeText(session(true), true, false).forPeople(tree(nodes))).hasSize(103);
   }
 
   @Test
   void givesScriptsOneLineANode() {
-    assertThat(new TreeText(session(true), false, Accounts.NONE).forScripts(tree(NODES)))
+    assertThat(new TreeText(session(true), false, false).forScripts(tree(NODES)))
         .hasSize(5)
         .startsWith(
             "main/shop\tmonday\t-\tstorage\tsnapshot\t2026-03-01T10:20:30Z\t1048576\t196608"

@@ -2,9 +2,13 @@
 package io.varve.ops.dispatch;
 
 import io.varve.ops.Handlers;
+import io.varve.ops.clone.CloneHandlers;
 import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.data.DataHandlers;
+import io.varve.ops.disk.DiskHandlers;
 import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
+import io.varve.ops.files.FileHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
@@ -13,6 +17,10 @@ import io.varve.ops.system.SystemHandlers;
 
 /// The packages of handlers. Each is loaded on first use, so a command loads only its own.
 enum Feature {
+  CLONE,
+  DATA,
+  DISK,
+  FILES,
   COPY,
   DOCTOR,
   POOL,
@@ -24,6 +32,10 @@ enum Feature {
 
   void register(Handlers handlers) {
     switch (this) {
+      case CLONE -> CloneHandlers.register(handlers);
+      case DATA -> DataHandlers.register(handlers);
+      case DISK -> DiskHandlers.register(handlers);
+      case FILES -> FileHandlers.register(handlers);
       case COPY -> CopyHandlers.register(handlers);
       case DOCTOR -> DoctorHandlers.register(handlers);
       case POOL -> PoolHandlers.register(handlers);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.dispatch;
 
+import io.varve.api.ApiException;
 import io.varve.api.Observer;
 import io.varve.api.Problem;
 import io.varve.engine.ProgressListener;
@@ -11,6 +12,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.audit.AuditRecord;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.LinkedHashSet;
@@ -52,6 +54,15 @@ final class RequestContext implements OperationContext, ProgressListener {
       view = EngineViews.of(host.engine().get()).view(this, caller.pools());
     }
     return view;
+  }
+
+  @Override
+  public InputStream input(String cure) {
+    InputStream input = observer.input();
+    if (input == null) {
+      throw ApiException.usage("a server cannot read the client's standard input", cure);
+    }
+    return input;
   }
 
   @Override

@@ -73,6 +73,10 @@ final class SnapshotDeletes {
     return parts.verbs().onDisk(disk, found -> delete(found, snapshots, grace));
   }
 
+  void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
+    parts.verbs().previewing(firstDisk(snapshots), found -> select(found, snapshots, grace));
+  }
+
   /// Refuses if a snapshot is missing or held, or cannot be recovered as requested.
   void requireDeletable(Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {

@@ -224,6 +224,11 @@ final class SnapshotsImpl implements Snapshots {
   }
 
   @Override
+  public void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
+    deletes.requireDeletable(snapshots, grace);
+  }
+
+  @Override
   public List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
     return Problems.guard(() -> deletes.related(snapshots));
   }

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.disk;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+
+@Doc("What deleting a disk would do.")
+public record DiskDeletionPreview(
+    @JsonUnwrapped DeletionPreview preview, @Doc("The disk, as POOL/NAME.") String disk) {}

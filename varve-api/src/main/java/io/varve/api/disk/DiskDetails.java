@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.disk;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A disk and its space.")
+public record DiskDetails(
+    @JsonUnwrapped Disk disk,
+    @Doc("Its space; null if that is unknown or was not requested.") @Nullable Account account,
+    @Doc("Present in a single disk that has more layers than its pool's limit.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable String depthWarning) {}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.disk;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Names one disk.")
+public record DiskRequest(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk) {}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.disk;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Recovers a deleted disk.")
+public record UndeleteDisk(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("A new name, if the old one is taken.") @Nullable String as) {}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.files;
+
+import io.varve.api.Doc;
+import io.varve.api.HostPath;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Copies a file or directory from a snapshot to the server.")
+public record CopyFiles(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("The name of the snapshot.") String snapshot,
+    @Doc("A file or directory in the guest.") String path,
+    @Doc("The partition to read; logical partitions count from 5.") @Nullable Integer partition,
+    @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume,
+    @Doc("A new path on the server.") @HostPath String to) {}

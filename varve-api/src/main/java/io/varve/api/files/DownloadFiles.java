@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.files;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Reads a file in a snapshot, or a directory or link as a tar archive.")
+public record DownloadFiles(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("The name of the snapshot.") String snapshot,
+    @Doc("A file or directory in the guest.") String path,
+    @Doc("The partition to read; logical partitions count from 5.") @Nullable Integer partition,
+    @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume) {}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.files;
+
+import io.varve.api.Download;
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+
+/// The operations on the files in snapshots.
+public final class FileOperations {
+  private static final String FILES = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/files";
+
+  public static final Operation<ListFiles, FileList> LIST =
+      Operation.get("listFiles", FILES, ListFiles.class)
+          .requires(Permission.READ_DATA, "Lists a directory in a snapshot")
+          .returns(FileList.class);
+
+  public static final Operation<DownloadFiles, Download> DOWNLOAD =
+      Operation.get("downloadFiles", FILES + "/content", DownloadFiles.class)
+          .requires(Permission.READ_DATA, "Downloads a file, or a directory as a tar archive")
+          .returns(Download.class);
+
+  public static final Operation<CopyFiles, CopiedFiles> COPY =
+      Operation.post("copyFiles", FILES + "/copies", CopyFiles.class)
+          .requires(
+              Permission.ADMINISTER, "Copies a file or directory from a snapshot to the server")
+          .creates()
+          .returns(CopiedFiles.class);
+
+  private FileOperations() {}
+}

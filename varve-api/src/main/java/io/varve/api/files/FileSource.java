@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.files;
+
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("Where files were read from.")
+public record FileSource(
+    @Doc("The snapshot, as it was given.") String snapshot,
+    @Doc("The path in the guest.") String path,
+    @Doc("The volume that was read.") GuestVolume volume,
+    @Doc("All volumes that were found.") List<GuestVolume> volumes,
+    @Doc("The state of the volume's journal.") JournalState journal,
+    @Doc("What could not be read.") List<String> warnings) {}

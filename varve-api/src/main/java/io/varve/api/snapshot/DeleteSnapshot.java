@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Deletes a snapshot, or the range FROM..TO. Patterns are refused.")
+public record DeleteSnapshot(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("The name of the snapshot.") String snapshot,
+    @Doc(
+            "How long it stays recoverable: `90m`, `24h`, `7d` or `none`; by default, the "
+                + "pool's setting.")
+        @Nullable String grace,
+    @Doc("Queue the merges and return, instead of running them.") boolean background) {}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Deleted snapshots that can be recovered.")
+public record DeletedSnapshotList(
+    @Doc("The snapshots.") List<DeletedSnapshot> deleted,
+    @Doc("The number of entries that match; present only with `limit` or `offset`.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Integer total) {}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Reverts a disk to a snapshot.")
+public record RevertDisk(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("The name of the snapshot.") String snapshot,
+    @Doc("First save the current state as a snapshot with this name.") @Nullable String keepAs,
+    @Doc("Queue the merges and return, instead of running them.") boolean background) {}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("What a revert would lose.")
+public record RevertPreview(
+    @Doc("The disk, as POOL/NAME.") String disk,
+    @Doc("The snapshot to revert to.") String snapshot,
+    @Doc("True if changes since `since` are discarded; ask the user before that.")
+        boolean discardsChanges,
+    @Doc("The snapshot that the disk is based on now; null if it has none.") @Nullable String since,
+    @Doc("The data written since then; null for a compute snapshot.") @Nullable Long changedBytes,
+    @Doc("How long discarded changes stay recoverable; 0 if they are lost.")
+        long recoverableSeconds) {}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.snapshot;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Names one snapshot.")
+public record SnapshotRequest(
+    @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
+        @Nullable String pool,
+    @Doc("The name of the disk.") String disk,
+    @Doc("The name of the snapshot.") String snapshot) {}

@@ -1,4 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-/// Directory trees and external programs.
-package io.varve.cli.io;

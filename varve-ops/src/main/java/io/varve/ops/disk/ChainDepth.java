@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.disk;
+
+import io.varve.api.disk.ChainStatus;
+import io.varve.api.disk.ShowChain;
+import io.varve.api.pool.PoolKind;
+import io.varve.engine.Varve;
+import io.varve.engine.model.CompactionPolicy;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.serve.Attachments;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import org.jspecify.annotations.Nullable;
+
+/// Advises on deep backing chains. QEMU opens every layer; Varve's server reads a chain of any
+/// depth through one index, so served disks get no advice.
+final class ChainDepth {
+  /// Applies if the pool has no limit.
+  private static final int DEFAULT_LIMIT = 64;
+
+  private ChainDepth() {}
+
+  static ChainStatus show(ShowChain request, OperationContext context) {
+    DiskView disk = context.varve().disks().show(Addresses.disk(request.pool(), request.disk()));
+    return new ChainStatus(
+        disk.address(),
+        Enums.convert(disk.poolKind(), PoolKind.class),
+        disk.file().toString(),
+        disk.depth(),
+        advice(context.varve(), disk, request));
+  }
+
+  private static @Nullable String advice(Varve varve, DiskView disk, ShowChain request) {
+    int limit = varve.pools().compaction(disk.pool()).softDepth();
+    if (disk.depth() <= (limit == 0 ? DEFAULT_LIMIT : limit) || isServed(varve, disk)) {
+      return null;
+    }
+    String snapshot = request.snapshot();
+    if (request.vm()
+        || (snapshot != null
+            && varve.vms().stateOf(DiskResults.address(disk).at(snapshot)).isPresent())) {
+      return ("%s has %d layers, and its VM opens each: QEMU is slow from 100 on, and crashes"
+              + " from 900 on. Delete snapshots that are not needed; their layers merge"
+              + " while the VM runs. Or give it a disk without snapshots: varve clone full"
+              + " %s NEW")
+          .formatted(disk.address(), disk.depth(), disk.address());
+    }
+    String warning = aboveLimit(varve, disk);
+    return warning == null ? null : disk.address() + " has " + warning;
+  }
+
+  private static boolean isServed(Varve varve, DiskView disk) {
+    return Attachments.of(varve).isAttached(DiskResults.address(disk));
+  }
+
+  /// Null if the disk is within its pool's limit.
+  static @Nullable String aboveLimit(Varve varve, DiskView disk) {
+    CompactionPolicy policy = varve.pools().compaction(disk.pool());
+    return policy.isDeep(disk.depth())
+        ? "%d layers, more than the limit of %d (--compact-depth): delete snapshots that are not needed"
+            .formatted(disk.depth(), policy.softDepth())
+        : null;
+  }
+}

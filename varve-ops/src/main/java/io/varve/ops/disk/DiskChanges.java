@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.disk;
+
+import io.varve.api.ApiException;
+import io.varve.api.disk.CreateDisk;
+import io.varve.api.disk.Disk;
+import io.varve.api.disk.RenameDisk;
+import io.varve.api.disk.ResizeDisk;
+import io.varve.api.disk.ResizePreview;
+import io.varve.api.disk.ResizedDisk;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.DiskView;
+import io.varve.ops.Addresses;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import java.util.Objects;
+
+/// Creates, renames and resizes disks.
+final class DiskChanges {
+  private DiskChanges() {}
+
+  static Disk create(CreateDisk request, OperationContext context) {
+    long size;
+    long clusterSize;
+    try {
+      size = DiskSizes.parse(request.size());
+      clusterSize =
+          request.clusterSize() == null
+              ? DiskSpec.DEFAULT_CLUSTER_SIZE
+              : ByteSize.parse(request.clusterSize());
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(String.valueOf(e.getMessage()), null);
+    }
+    Target target = Target.of(context, request.pool(), request.name());
+    if (clusterSize > Integer.MAX_VALUE) {
+      throw ApiException.usage("unsupported cluster size", "choose 512 to 2M");
+    }
+    DiskSpec spec =
+        new DiskSpec(
+            DiskSizes.roundUp(size),
+            (int) clusterSize,
+            request.extendedL2() ? Boolean.TRUE : null,
+            Objects.requireNonNullElse(request.qcow2Version(), 3),
+            request.formatDevice());
+    return DiskResults.disk(context.varve().disks().create(target.pool(), target.name(), spec));
+  }
+
+  static Disk rename(RenameDisk request, OperationContext context) {
+    DiskAddress disk = Addresses.disk(request.pool(), request.disk());
+    return DiskResults.disk(context.varve().disks().rename(disk, request.name()));
+  }
+
+  static ResizePreview previewResize(ResizeDisk request, OperationContext context) {
+    boolean relative = request.size().startsWith("+");
+    long given;
+    try {
+      given =
+          relative ? ByteSize.parse(request.size().substring(1)) : DiskSizes.parse(request.size());
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(
+          "SIZE: " + e.getMessage(), "give the new size (80G), or the amount to add (+10G)");
+    }
+    DiskView disk = context.varve().disks().show(Addresses.disk(request.pool(), request.disk()));
+    return new ResizePreview(
+        disk.address(), disk.size(), DiskSizes.roundUp(relative ? disk.size() + given : given));
+  }
+
+  static ResizedDisk resize(ResizeDisk request, OperationContext context) {
+    ResizePreview preview = previewResize(request, context);
+    DiskAddress disk = Addresses.disk(request.pool(), request.disk());
+    DiskView after = context.varve().disks().resize(disk, preview.newSize(), request.shrink());
+    return new ResizedDisk(DiskResults.disk(after), preview.size());
+  }
+}

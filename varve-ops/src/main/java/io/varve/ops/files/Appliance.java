@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.files;
+
+import io.varve.api.files.GuestVolume;
+import io.varve.ops.io.Tool;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/// A libguestfs appliance, driven through guestfish. Its kernel activates LVM and replays the XFS
+/// log, which no user-space tool can do. It runs until its [Workspace] closes. Not thread-safe.
+final class Appliance {
+  private static final String SETTINGS = "LIBGUESTFS_BACKEND_SETTINGS";
+  private static final int TIMEOUT_MINUTES = 10;
+
+  /// The characters that LVM allows. Other names must not reach a guestfish command.
+  private static final String LV_PATH = "/dev/[\\w+.-]+/[\\w+.-]+";
+
+  private final Workspace workspace;
+  private final Process process;
+  private final Writer input;
+  private final BufferedReader output;
+  private final String endMarker = UUID.randomUUID().toString();
+
+  /// The output of a command, and its error messages.
+  private record Reply(List<String> lines, String error) {}
+
+  private Appliance(Workspace workspace, Process process) {
+    this.workspace = workspace;
+    this.process = process;
+    input = process.outputWriter(StandardCharsets.UTF_8);
+    output = process.inputReader(StandardCharsets.UTF_8);
+  }
+
+  /// Boots an appliance with the NBD export at `socket` as `/dev/sda`.
+  static Appliance launch(
+      Tool guestfish,
+      Map<String, String> environment,
+      Workspace workspace,
+      Path socket,
+      int sectorSize)
+      throws IOException {
+    ProcessBuilder command =
+        guestfish.command("--no-sync").redirectInput(ProcessBuilder.Redirect.PIPE);
+    Map<String, String> variables = command.environment();
+    // The libvirt backend runs QEMU as another user, who cannot open the socket.
+    variables.put("LIBGUESTFS_BACKEND", "direct");
+    variables.put("LIBGUESTFS_TMPDIR", workspace.directory().toString());
+    variables.put("XDG_RUNTIME_DIR", workspace.directory().toString());
+    // Nested KVM can hang instead of failing, and libguestfs then never falls back to TCG.
+    variables.put(SETTINGS, environment.getOrDefault(SETTINGS, hostIsVm() ? "force_tcg" : ""));
+    Appliance appliance = new Appliance(workspace, workspace.start(command));
+    appliance.require(
+        "add \"\" format:raw protocol:nbd %s blocksize:%d"
+            .formatted(quoted("server:unix:" + socket), sectorSize),
+        "libguestfs cannot open the snapshot");
+    appliance.require(
+        "run", "libguestfs cannot start its appliance (diagnose it with libguestfs-test-tool)");
+    return appliance;
+  }
+
+  private static boolean hostIsVm() throws IOException {
+    try (Stream<String> lines =
+        Files.lines(Path.of("/proc/cpuinfo"), StandardCharsets.ISO_8859_1)) {
+      return lines.anyMatch(line -> line.startsWith("flags") && line.contains(" hypervisor"));
+    }
+  }
+
+  /// Lists all logical volumes, including those that cannot be read.
+  List<GuestVolume> logicalVolumes() throws IOException {
+    List<GuestVolume> volumes = new ArrayList<>();
+    List<String> unlisted = new ArrayList<>();
+    for (String line : require("lvs-full", "LVM cannot read its metadata")) {
+      if (line.strip().startsWith("lv_name: ")) {
+        unlisted.add(line.strip().substring("lv_name: ".length()));
+      }
+    }
+    for (String device : require("lvs", "LVM cannot read its metadata")) {
+      if (device.matches(LV_PATH)) {
+        volumes.add(probe(device));
+        unlisted.remove(device.substring(device.lastIndexOf('/') + 1));
+      }
+    }
+    // Thin pools, and volumes that are marked to skip activation.
+    unlisted.forEach(name -> volumes.add(new GuestVolume(null, name, "unknown", "not active")));
+    return volumes;
+  }
+
+  private GuestVolume probe(String device) throws IOException {
+    String name = device.substring("/dev/".length());
+    Reply reply = send("vfs-type " + device);
+    if (!reply.error.isEmpty()) {
+      return new GuestVolume(null, name, "unknown", "not active; it may need another disk");
+    }
+    String type = reply.lines.isEmpty() ? "unknown" : reply.lines.getLast();
+    return switch (type) {
+      case "ext2", "ext3", "ext4" -> new GuestVolume(null, name, Content.EXT.label, null);
+      case "xfs" -> new GuestVolume(null, name, Content.XFS.label, null);
+      default -> new GuestVolume(null, name, type, VolumeOpener.UNSUPPORTED);
+    };
+  }
+
+  /// Mounts a device in the appliance, which replays its journal, and exposes its files at
+  /// [Workspace#files]. No other call may follow.
+  ///
+  /// @param name of the volume, for messages
+  void mount(String device, String name) throws IOException {
+    require("mount-ro " + device + " /", "cannot mount volume " + name);
+    Path point = Files.createDirectory(workspace.files());
+    Reply reply = send("mount-local " + quoted(point.toString()) + " readonly:true");
+    if (!reply.error.isEmpty()) {
+      throw Workspace.mountFailure("guestfish", String.join(" ", reply.lines) + reply.error);
+    }
+    input.write("mount-local-run\n");
+    input.flush();
+    Thread.ofPlatform().daemon().name("guestfish-output").start(this::discardOutput);
+  }
+
+  /// guestfish logs each failed file operation, and would block on a full pipe. The caller of the
+  /// operation gets the error from FUSE.
+  private void discardOutput() {
+    try {
+      process.getInputStream().transferTo(OutputStream.nullOutputStream());
+    } catch (IOException _) {
+      // The process has exited.
+    }
+  }
+
+  private List<String> require(String command, String failure) throws IOException {
+    Reply reply = send(command);
+    if (!reply.error.isEmpty()) {
+      throw new IOException(failure + ": " + reply.error);
+    }
+    return reply.lines;
+  }
+
+  private Reply send(String command) throws IOException {
+    // The dash keeps guestfish running after an error.
+    input.write("-" + command + "\necho " + endMarker + "\n");
+    input.flush();
+    CompletableFuture<Void> timeout =
+        CompletableFuture.runAsync(
+            () -> Workspace.kill(process),
+            CompletableFuture.delayedExecutor(TIMEOUT_MINUTES, TimeUnit.MINUTES));
+    try {
+      List<String> lines = new ArrayList<>();
+      for (String line = output.readLine(); line != null; line = output.readLine()) {
+        if (line.equals(endMarker)) {
+          return reply(lines);
+        }
+        if (!line.isBlank()) {
+          lines.add(line);
+        }
+      }
+      throw new IOException(
+          timeout.isDone()
+              ? "libguestfs did not respond for %d minutes; if KVM hangs, set %s=force_tcg"
+                  .formatted(TIMEOUT_MINUTES, SETTINGS)
+              : "guestfish exited: " + String.join(" ", lines));
+    } finally {
+      timeout.cancel(false);
+    }
+  }
+
+  private static Reply reply(List<String> lines) {
+    for (int i = 0; i < lines.size(); i++) {
+      if (lines.get(i).contains("libguestfs: error: ")) {
+        String error = String.join(" ", lines.subList(i, lines.size()));
+        return new Reply(
+            lines.subList(0, i),
+            error.replaceFirst(".*?libguestfs: error: ", "").replaceAll("\\s+", " "));
+      }
+    }
+    return new Reply(lines, "");
+  }
+
+  private static String quoted(String word) {
+    return '"' + word.replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n") + '"';
+  }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.files;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.HeldDisk;
+import io.varve.nbd.ChainExport;
+import io.varve.nbd.Export;
+import io.varve.nbd.Exports;
+import io.varve.nbd.NbdServer;
+import io.varve.nbd.ServerOptions;
+import io.varve.nbd.part.PartOfDisk;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/// Exports a snapshot over NBD for the duration of one command, without `varve serve`. Clients may
+/// write; their writes go to a [ScratchOverlay] and never reach the snapshot. Not thread-safe.
+public final class SnapshotWindow implements Closeable {
+  private final HeldDisk snapshot;
+  private final Export readOnly;
+  private @Nullable ScratchOverlay overlay;
+  private @Nullable NbdServer server;
+
+  private SnapshotWindow(HeldDisk snapshot) {
+    this.snapshot = snapshot;
+    readOnly = ChainExport.shared(snapshot.chain(), true);
+  }
+
+  public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
+    return new SnapshotWindow(DiskHost.of(varve).open(snapshot));
+  }
+
+  public long size() {
+    return snapshot.chain().size();
+  }
+
+  /// Reads the snapshot itself, without the writes of clients.
+  public void read(long offset, ByteBuffer into) throws IOException {
+    readOnly.read(offset, into);
+  }
+
+  /// Exports the snapshot from byte `start` on, with an empty overlay. Ends any earlier export.
+  public void export(long start, Path socket) throws IOException {
+    endExport();
+    overlay = new ScratchOverlay(new PartOfDisk(readOnly, start, false));
+    server = NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay));
+  }
+
+  /// Throws the first failure of a client's write, which the client may have ignored.
+  public void requireNoError() throws IOException {
+    if (overlay != null) {
+      overlay.requireNoError();
+    }
+  }
+
+  private void endExport() throws IOException {
+    try (ScratchOverlay _ = overlay;
+        NbdServer _ = server) {
+      overlay = null;
+      server = null;
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (snapshot) {
+      endExport();
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.snapshot;
+
+import io.varve.api.ApiException;
+import io.varve.api.disk.Deletion;
+import io.varve.api.disk.DeletionPreview;
+import io.varve.api.disk.DeletionReport;
+import io.varve.api.snapshot.DeleteSnapshot;
+import io.varve.api.snapshot.DeleteSnapshots;
+import io.varve.api.snapshot.SelectionPreview;
+import io.varve.api.snapshot.Snapshot;
+import io.varve.api.snapshot.UndeleteSnapshot;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.Snapshots;
+import io.varve.ops.Addresses;
+import io.varve.ops.Glob;
+import io.varve.ops.OperationContext;
+import io.varve.ops.disk.Deletions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/// Deletes and recovers snapshots, and previews deletes.
+final class SnapshotDeletes {
+  private SnapshotDeletes() {}
+
+  static Deletion delete(DeleteSnapshot request, OperationContext context) {
+    return deleteSelection(selection(request), context).deletions().getFirst();
+  }
+
+  static DeletionPreview preview(DeleteSnapshot request, OperationContext context) {
+    return previewSelection(selection(request), context).previews().getFirst();
+  }
+
+  private static DeleteSnapshots selection(DeleteSnapshot request) {
+    Deletions.refusePatterns(request.pool(), request.disk(), request.snapshot());
+    String address = Addresses.of(request.pool(), request.disk(), request.snapshot()).toString();
+    return new DeleteSnapshots(List.of(address), true, request.grace(), request.background());
+  }
+
+  static SelectionPreview previewSelection(DeleteSnapshots request, OperationContext context) {
+    Deletions.grace(request.grace());
+    Snapshots snapshots = context.varve().snapshots();
+    List<List<DiskAddress>> groups = groups(request, snapshots);
+    List<DeletionPreview> previews =
+        groups.stream().map(snapshots::preview).map(Deletions::preview).toList();
+    return new SelectionPreview(
+        groups.stream().flatMap(List::stream).map(DiskAddress::toString).toList(),
+        previews.stream().mapToLong(DeletionPreview::freedBytes).sum(),
+        previews.stream().mapToLong(DeletionPreview::movedBytes).sum(),
+        previews.stream().mapToLong(DeletionPreview::freedInFileBytes).sum(),
+        previews);
+  }
+
+  static DeletionReport deleteSelection(DeleteSnapshots request, OperationContext context) {
+    Duration grace = Deletions.grace(request.grace());
+    Snapshots snapshots = context.varve().snapshots();
+    List<List<DiskAddress>> groups = groups(request, snapshots);
+    List<DiskAddress> disks =
+        groups.stream().flatMap(List::stream).map(DiskAddress::diskOnly).distinct().toList();
+    disks.forEach(disk -> context.concerns(Objects.requireNonNull(disk.pool())));
+    // The engine refuses a group as a whole. With several, a refusal must precede the first delete.
+    if (groups.size() > 1) {
+      groups.forEach(group -> snapshots.requireDeletable(group, grace));
+    }
+    return Deletions.run(
+        context,
+        groups,
+        group -> new Deletions.Deleted(names(group, snapshots), snapshots.delete(group, grace)),
+        request.background(),
+        disks);
+  }
+
+  /// As DISK@NAME, also for a compute snapshot that was given as `#ID`.
+  private static List<String> names(List<DiskAddress> group, Snapshots snapshots) {
+    return group.stream()
+        .map(each ->
+            each.disk()
+                + "@"
+                + (String.valueOf(each.snapshot()).startsWith("#")
+                    ? snapshots.show(each).name()
+                    : each.snapshot()))
+        .toList();
+  }
+
+  /// Expands ranges, and divides the selection into the groups that the engine deletes in one step.
+  private static List<List<DiskAddress>> groups(DeleteSnapshots request, Snapshots snapshots) {
+    if (request.snapshots().isEmpty()) {
+      throw ApiException.usage("`snapshots` is empty", "name at least one snapshot");
+    }
+    List<DiskAddress> all =
+        request.snapshots().stream().flatMap(text -> expand(text, snapshots).stream()).toList();
+    List<List<DiskAddress>> related = snapshots.related(all);
+    if (!request.perDisk()) {
+      return related;
+    }
+    Map<DiskAddress, List<DiskAddress>> byDisk = new LinkedHashMap<>();
+    related.stream()
+        .flatMap(List::stream)
+        .forEach(each -> byDisk.computeIfAbsent(each.diskOnly(), _ -> new ArrayList<>()).add(each));
+    return List.copyOf(byDisk.values());
+  }
+
+  private static List<DiskAddress> expand(String text, Snapshots snapshots) {
+    Deletions.refusePatterns(text.replaceFirst("(?s)@.*", ""));
+    DiskAddress address = DiskAddress.parseSnapshot(text);
+    if (Glob.isOne(text)) {
+      // A compute snapshot that QEMU took may have a wildcard in its name.
+      if (snapshots.list(address.diskOnly()).stream()
+          .noneMatch(each -> each.name().equals(address.snapshot()))) {
+        throw Deletions.patternRefused();
+      }
+    }
+    return text.contains(Names.RANGE) ? snapshots.select(address) : List.of(address);
+  }
+
+  static Snapshot undelete(UndeleteSnapshot request, OperationContext context) {
+    DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
+    return SnapshotResults.snapshot(context.varve().snapshots().undelete(address, request.as()));
+  }
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.snapshot;
+
+import io.varve.api.ApiException;
+import io.varve.api.disk.Account;
+import io.varve.api.snapshot.FindSnapshots;
+import io.varve.api.snapshot.SelectSnapshots;
+import io.varve.api.snapshot.SnapshotMatch;
+import io.varve.api.snapshot.SnapshotMatchList;
+import io.varve.api.snapshot.SnapshotOrder;
+import io.varve.api.snapshot.SnapshotSelection;
+import io.varve.engine.Varve;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.PointInTime;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.SnapshotView;
+import io.varve.ops.Enums;
+import io.varve.ops.Glob;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Page;
+import io.varve.ops.disk.Accounts;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// Finds snapshots across disks by pattern and age.
+final class SnapshotSearch {
+  private SnapshotSearch() {}
+
+  static SnapshotMatchList find(FindSnapshots request, OperationContext context) {
+    Predicate<FoundSnapshot> old = olderThan(request.olderThan(), context);
+    Map<String, List<FoundSnapshot>> groups = new LinkedHashMap<>();
+    Set<String> pools = new LinkedHashSet<>();
+    for (FoundSnapshot each : FoundSnapshot.all(context.varve(), request.pool(), request.match())) {
+      if (old.test(each) && !(request.byHand() && each.remark().scheduled())) {
+        String key =
+            each.vm() == null ? each.address() : "VM " + each.vm() + "@" + each.view().name();
+        groups.computeIfAbsent(key, _ -> new ArrayList<>()).add(each);
+        pools.add(each.view().disk().substring(0, each.view().disk().indexOf('/')));
+      }
+    }
+    Accounts accounts = new Accounts(context);
+    pools.forEach(accounts::addPool);
+    List<SnapshotMatch> matches =
+        groups.values().stream()
+            .map(group -> match(group, accounts))
+            .sorted(order(Objects.requireNonNullElse(request.by(), SnapshotOrder.AGE)))
+            .toList();
+    Page<SnapshotMatch> page = Page.of(matches, request.limit(), request.offset());
+    return new SnapshotMatchList(page.items(), page.total());
+  }
+
+  private static SnapshotMatch match(List<FoundSnapshot> group, Accounts accounts) {
+    FoundSnapshot first = group.getFirst();
+    List<SnapshotView> views = group.stream().map(FoundSnapshot::view).toList();
+    return new SnapshotMatch(
+        first.view().name(),
+        first.vm(),
+        views.stream().map(SnapshotView::disk).toList(),
+        first.view().created(),
+        exclusiveBytes(group, accounts),
+        views.stream().flatMap(view -> view.clones().stream()).toList(),
+        group.stream().anyMatch(FoundSnapshot::held),
+        first.remark(),
+        views.stream().map(SnapshotView::id).toList());
+  }
+
+  private static @Nullable Long exclusiveBytes(List<FoundSnapshot> group, Accounts accounts) {
+    long bytes = 0;
+    for (FoundSnapshot each : group) {
+      Account account = accounts.get(each.address());
+      if (account == null) {
+        return null;
+      }
+      bytes += account.exclusiveBytes();
+    }
+    return bytes;
+  }
+
+  private static Comparator<SnapshotMatch> order(SnapshotOrder order) {
+    return switch (order) {
+      case AGE -> Comparator.comparing(SnapshotMatch::created).thenComparing(SnapshotMatch::label);
+      case NAME -> Comparator.comparing(SnapshotMatch::label);
+      case SPACE ->
+          Comparator.comparingLong(
+                  (SnapshotMatch each) -> Objects.requireNonNullElse(each.exclusiveBytes(), -1L))
+              .reversed()
+              .thenComparing(SnapshotMatch::created);
+    };
+  }
+
+  /// Skips snapshots that are held or have clones, because the caller has not named them.
+  static SnapshotSelection select(SelectSnapshots request, OperationContext context) {
+    if (request.match().isEmpty()) {
+      throw ApiException.usage("`match` is empty", "give '*' to select from all disks");
+    }
+    Predicate<FoundSnapshot> old = olderThan(request.olderThan(), context);
+    Keep keep = keep(request.keep());
+    List<String> patterns =
+        request.match().stream().map(name -> unambiguous(context.varve(), name)).toList();
+    Map<String, List<FoundSnapshot>> byDisk = new LinkedHashMap<>();
+    for (FoundSnapshot each : FoundSnapshot.all(context.varve(), null, patterns)) {
+      byDisk.computeIfAbsent(each.view().disk(), _ -> new ArrayList<>()).add(each);
+    }
+    List<String> selected = new ArrayList<>();
+    List<String> skipped = new ArrayList<>();
+    for (List<FoundSnapshot> all : byDisk.values()) {
+      List<FoundSnapshot> past =
+          keep == null
+              ? all
+              : keep.past(all, each -> each.view().created(), Instant.MAX, ZoneId.systemDefault());
+      for (FoundSnapshot each : past) {
+        if (old.test(each)) {
+          (each.held() || !each.view().clones().isEmpty() ? skipped : selected).add(each.address());
+        }
+      }
+    }
+    return new SnapshotSelection(selected, skipped);
+  }
+
+  /// Qualifies a word as a pool, a disk or a VM. It is refused if two of those have the name.
+  private static String unambiguous(Varve varve, String name) {
+    if (name.indexOf('@') >= 0 || Glob.isOne(name)) {
+      return name.indexOf('/') >= 0 || name.indexOf(':') >= 0 ? name : "disk:" + name;
+    }
+    ScheduleSubject subject = varve.schedules().subject(name);
+    return Enums.word(subject.kind()) + ":" + subject.name();
+  }
+
+  private static @Nullable Keep keep(@Nullable String text) {
+    try {
+      return text == null ? null : Keep.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(String.valueOf(e.getMessage()), "such as `keep` 5");
+    }
+  }
+
+  private static Predicate<FoundSnapshot> olderThan(
+      @Nullable String text, OperationContext context) {
+    if (text == null) {
+      return _ -> true;
+    }
+    try {
+      Instant before = PointInTime.ago(text, context.clock().instant(), ZoneId.systemDefault());
+      return each -> each.view().created().isBefore(before);
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(String.valueOf(e.getMessage()), "such as `olderThan` 30d");
+    }
+  }
+}
