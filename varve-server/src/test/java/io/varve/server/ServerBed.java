@@ -10,6 +10,12 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.AttachmentState;
+import io.varve.engine.serve.Attachments;
+import io.varve.nbd.ClientOptions;
+import io.varve.nbd.NbdAddress;
+import io.varve.nbd.NbdClient;
 import io.varve.server.client.JsonText;
 import io.varve.server.client.ServeLink;
 import io.varve.server.client.ServerCall;
@@ -19,8 +25,10 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /// A server with a pool `p` in a temporary folder, and a second engine beside it: another program
@@ -106,6 +114,43 @@ final class ServerBed implements AutoCloseable {
         engine, new ServeOptions(sockets, home, null, System.err::println, List.of(words)));
   }
 
+  DiskServer serving(InstantSource clock) throws IOException {
+    return start(own, new ServeOptions(sockets, home, null, System.err::println, List.of(), clock));
+  }
+
+  /// An engine with another home that shares the pool.
+  ///
+  /// @param host the name of its host; null for this one
+  Varve otherHome(String name, String host) throws IOException {
+    Path other = Files.createDirectories(home.resolveSibling(name));
+    if (host != null) {
+      Files.writeString(other.resolve("host-name"), host);
+    }
+    Varve engine =
+        Varve.open(EngineConfig.of(other, SqliteCatalog.open(other.resolve("catalog.db"))));
+    engine.pools().rescan(home.resolveSibling("pool"));
+    return engine;
+  }
+
+  /// Connects this process, with one connection.
+  NbdClient connect(String export) throws IOException {
+    return NbdClient.open(
+        NbdAddress.parse(uri(export)), ClientOptions.readWrite().withConnections(1));
+  }
+
+  /// Closes a client whose connection the server may have ended.
+  static void abandon(NbdClient client) {
+    try {
+      client.close();
+    } catch (IOException _) {
+      // Its last flush has failed.
+    }
+  }
+
+  List<AttachmentState> states(String disk) {
+    return Attachments.of(verbs).list(at(disk)).stream().map(Attachment::state).toList();
+  }
+
   DiskServer logging(Consumer<String> log) throws IOException {
     return logging(own, log);
   }
@@ -127,7 +172,13 @@ final class ServerBed implements AutoCloseable {
 
   /// The server notices the end of a client a moment after it.
   static void awaitNoClient(DiskServer server) {
-    for (int i = 0; server.exports().list().stream().anyMatch(each -> each.clients() > 0); i++) {
+    await(() -> server.exports().list().stream().noneMatch(each -> each.clients() > 0));
+    // Returns when the disks that they have left are closed.
+    await(() -> server.disks().openDisks().stream().noneMatch(each -> each.clients() > 0));
+  }
+
+  static void await(BooleanSupplier condition) {
+    for (int i = 0; !condition.getAsBoolean(); i++) {
       assertThat(i).isLessThan(3000);
       LockSupport.parkNanos(10_000_000);
     }

@@ -77,7 +77,7 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// A snapshot that a command took to read a disk in use, or a job for a merge, and did not
     /// delete.
     LEFT_SNAPSHOT,
-    /// A layer whose redo log has unflushed writes of a crashed `varve serve`.
+    /// A disk that a VM is waiting for, or whose unflushed writes are not replayed yet.
     AWAITS_SERVER,
     /// The definition or managed save of a VM names a frozen or missing layer, or cannot be read.
     VM_DEFINITION

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
@@ -95,6 +96,10 @@ final class AttachmentMonitor {
     try {
       table.reopen(row);
     } catch (VarveException e) {
+      if (e.code() == ProblemCode.CONFLICT) {
+        // The row has changed since it was read.
+        return;
+      }
       if (!e.reason().equals(logged.put(row.epoch(), e.reason()))) {
         log.accept("cannot reopen %s for its clients: %s".formatted(row.export(), e.reason()));
       }

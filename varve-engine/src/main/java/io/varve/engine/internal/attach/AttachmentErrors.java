@@ -10,7 +10,8 @@ import io.varve.image.words.ShellWord;
 public final class AttachmentErrors {
   private AttachmentErrors() {}
 
-  static String force(Attachment row) {
+  /// The command that revokes the attachment.
+  public static String force(Attachment row) {
     return "varve detach " + ShellWord.of(row.export().toString()) + " --force";
   }
 

@@ -106,6 +106,7 @@ public final class Doctor {
         "rescan the pool, which rebuilds the metadata from the files",
         () -> new Rescan(parts).runAll(site));
     depth();
+    AttachmentDoctor.run(parts.context(), site, found);
     new VmDoctor(parts, site, found).run();
     return new DoctorReport(site.row().name(), layers, List.copyOf(found.all()));
   }

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.doctor;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.attach.AttachmentErrors;
+import io.varve.engine.internal.attach.AttachmentRows;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.serve.Attachment;
+import io.varve.image.storage.ImageUse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/// Reports the attached disks that no server has open. Their guests are waiting, or are gone.
+
+final class AttachmentDoctor {
+  private AttachmentDoctor() {}
+
+  static void run(Context context, PoolSite site, Ailments found) throws IOException {
+    AttachmentRows rows = new AttachmentRows(context);
+    for (Attachment row : context.read(tx -> rows.all(tx, site.row().id()))) {
+      LayerRow active =
+          context
+              .read(tx -> tx.disk(row.disk()).flatMap(disk -> tx.layer(disk.activeLayer())))
+              .orElse(null);
+      if (row.isRevoked() || rows.isStale(row) || active == null) {
+        continue;
+      }
+      Path file = site.file(active);
+      if (Files.exists(file) && !ImageUse.of(file).written()) {
+        found.report(
+            DoctorReport.Kind.AWAITS_SERVER,
+            file,
+            "disk '%s' is %s, but no server has it open"
+                .formatted(row.export(), AttachmentErrors.describe(row)),
+            "Start varve serve on that host. Or take the disk from its VM: "
+                + AttachmentErrors.force(row));
+      }
+    }
+  }
+}

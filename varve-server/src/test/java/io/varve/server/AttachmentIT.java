@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server;
+
+import static io.varve.server.ServerBed.at;
+/// Attachments as other homes and hosts see them. This process is the guest.
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.Observer;
+import io.varve.api.export.DetachDisk;
+import io.varve.api.export.DetachedDisk;
+import io.varve.api.export.ExportOperations;
+import io.varve.engine.BusyException;
+import io.varve.engine.Varve;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.AttachmentState;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
+import io.varve.nbd.NbdClient;
+import io.varve.ops.Caller;
+import io.varve.ops.dispatch.Dispatcher;
+import io.varve.server.client.ServeLink;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Tag("interop")
+class AttachmentIT {
+  private static final long SIZE = 1 << 20;
+
+  @TempDir Path folder;
+  private ServerBed bed;
+
+  @BeforeEach
+  void start() throws IOException {
+    bed = new ServerBed(folder).withDisk("a", SIZE);
+    bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+  }
+
+  @AfterEach
+  void end() throws IOException {
+    bed.close();
+  }
+
+  private static void write(NbdClient client, int value) throws IOException {
+    client.write(0, ByteBuffer.wrap(new byte[] {(byte) value}));
+  }
+
+  private static int read(NbdClient client) throws IOException {
+    ByteBuffer one = ByteBuffer.allocate(1);
+    client.read(0, one);
+    return one.get(0);
+  }
+
+  /// Leaves the disk awaited by this process, without a server.
+  private void stopUnderGuest() throws IOException {
+    NbdClient guest = bed.connect("p/a");
+    write(guest, 7);
+    bed.end();
+    ServerBed.abandon(guest);
+  }
+
+  private static void revert(Varve engine) {
+    engine.snapshots().revert(at("a@s"), null);
+  }
+
+  @Test
+  void aRowExistsExactlyWhileAClientIsConnected() throws IOException {
+    assertThat(bed.states("a")).isEmpty();
+    try (NbdClient _ = bed.connect("p/a")) {
+      Attachment row = Attachments.of(bed.verbs).list(at("a")).getFirst();
+      assertThat(row.state()).isEqualTo(AttachmentState.CONNECTED);
+      assertThat(row.protocol()).isEqualTo("nbd");
+      assertThat(row.clients()).containsExactly(ClientProcess.of(ProcessHandle.current().pid()));
+    }
+    ServerBed.awaitNoClient(bed.server);
+    assertThat(bed.states("a")).isEmpty();
+  }
+
+  @Test
+  void aSecondHomeTakesALiveSnapshotThroughTheRow() throws IOException {
+    try (Varve second = bed.otherHome("second", null);
+        NbdClient guest = bed.connect("p/a")) {
+      write(guest, 1);
+      second.snapshots().create(at("a"), "live", SnapshotKindChoice.AUTO);
+      write(guest, 2);
+      assertThat(bed.read("a@live", 0)).isEqualTo(1);
+      assertThat(read(guest)).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void noHomeOrHostChangesADiskBeneathAWaitingGuest() throws IOException {
+    try (Varve second = bed.otherHome("second", null);
+        Varve remote = bed.otherHome("remote", "h2")) {
+      stopUnderGuest();
+      assertThat(bed.states("a")).containsExactly(AttachmentState.AWAITING_RECONNECT);
+      String host = Attachments.of(remote).list(at("a")).getFirst().owner().hostName();
+      for (Varve engine : List.of(bed.verbs, second, remote)) {
+        List<Runnable> changes =
+            List.of(
+                () -> revert(engine),
+                () -> engine.disks().resize(at("a"), 2 * SIZE, false),
+                () -> engine.disks().delete(at("a"), true, null),
+                () -> engine.data().zero(at("a"), 0, 512));
+        for (Runnable change : changes) {
+          assertThatThrownBy(change::run)
+              .isInstanceOf(BusyException.class)
+              .hasMessageContaining("varve detach p/a --force");
+        }
+      }
+      assertThatThrownBy(() -> remote.snapshots().create(at("a"), "t", SnapshotKindChoice.AUTO))
+          .hasMessageContaining("on host '" + host + "'");
+      assertThat(remote.upkeep().doctor("p", new DoctorSpec(false, false)).ailments())
+          .extracting(DoctorReport.Ailment::kind)
+          .containsExactly(DoctorReport.Kind.AWAITS_SERVER);
+      second.snapshots().create(at("a"), "t", SnapshotKindChoice.AUTO);
+    }
+    try (DiskServer _ = bed.serving();
+        NbdClient guest = bed.connect("p/a")) {
+      assertThat(read(guest)).isEqualTo(7);
+      assertThat(bed.states("a")).containsExactly(AttachmentState.CONNECTED);
+    }
+  }
+
+  @Test
+  void anotherServerDoesNotGetAnAwaitedDisk() throws IOException {
+    try (Varve second = bed.otherHome("second", null);
+        Varve remote = bed.otherHome("remote", "h2")) {
+      stopUnderGuest();
+      // Two hosts normally use the same socket path.
+      String same = ServeLink.address(bed.sockets);
+      assertThatThrownBy(() -> open(remote, same)).hasMessageContaining("on host");
+      assertThatThrownBy(() -> open(second, "serve:/other")).hasMessageContaining("another server");
+    }
+  }
+
+  private static void open(Varve engine, String server) {
+    DiskHost.of(engine)
+        .open(at("a"), new DiskHost.Claim(server, "nbd", ClientProcess.UNKNOWN))
+        .close();
+  }
+
+  @Test
+  void aServerWhoseEpochIsRevokedStopsAndStaysOut() throws IOException {
+    try (Varve remote = bed.otherHome("remote", "h2")) {
+      NbdClient guest = bed.connect("p/a");
+      write(guest, 1);
+      Attachment revoked = Attachments.of(remote).revoke(at("a"));
+      assertThatThrownBy(() -> write(guest, 2)).isInstanceOf(IOException.class);
+      assertThatThrownBy(guest::flush).isInstanceOf(IOException.class);
+      ServerBed.abandon(guest);
+      assertThatThrownBy(() -> bed.connect("p/a")).hasMessageContaining("varve attach p/a");
+      assertThat(bed.read("a", 0)).isEqualTo(1);
+
+      assertThat(bed.server.exports().attach("p/a").refused()).isEmpty();
+      try (NbdClient again = bed.connect("p/a")) {
+        assertThat(read(again)).isEqualTo(1);
+        assertThat(Attachments.of(remote).list(at("a")))
+            .singleElement()
+            .satisfies(row -> assertThat(row.epoch()).isNotEqualTo(revoked.epoch()));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aForcedDetachNeedsNoServer(boolean change) throws IOException {
+    try (Varve remote = bed.otherHome("remote", "h2")) {
+      stopUnderGuest();
+      DetachedDisk result = detach(remote, folder.resolve("remote"));
+      assertThat(result.revokedOn()).isNotNull();
+      assertThat(bed.states("a")).containsExactly(AttachmentState.REVOKED);
+      if (change) {
+        revert(remote);
+      }
+    }
+    try (DiskServer next = bed.serving()) {
+      assertThat(next.exports().attach("p/a").refused()).hasSize(change ? 1 : 0);
+      if (change) {
+        assertThatThrownBy(() -> bed.connect("p/a")).hasMessageContaining("has changed since");
+      } else {
+        bed.connect("p/a").close();
+      }
+    }
+  }
+
+  private static DetachedDisk detach(Varve engine, Path home) {
+    return new Dispatcher(
+            new Dispatcher.Environment(() -> engine, home, InstantSource.system(), Map.of()))
+        .client(Caller.trusted("test", Caller.Channel.COMMAND))
+        .call(ExportOperations.DETACH, new DetachDisk("p", "a", true, null, false), Observer.NONE)
+        .result();
+  }
+
+  @Test
+  void aForcedDetachWithoutAServerAlsoRemovesTheExport() throws IOException {
+    stopUnderGuest();
+    detach(bed.verbs, bed.home);
+    try (DiskServer next = bed.serving()) {
+      assertThat(next.exports().list()).isEmpty();
+    }
+  }
+
+  /// The second forced detach marks the layer again, with other content.
+  @Test
+  void aLaterRevocationDoesNotVouchForAnEarlierOne() throws IOException {
+    stopUnderGuest();
+    Attachments.of(bed.verbs).revoke(at("a"));
+    try (DiskServer next = bed.serving();
+        NbdShell other = new NbdShell(bed.uri("p/a"))) {
+      other.run("write -P 9 0 4k");
+      next.exports().detach("p/a", true);
+      assertThat(next.exports().attach("p/a").refused())
+          .containsExactly(ProcessHandle.current().pid());
+      assertThatThrownBy(() -> bed.connect("p/a")).hasMessageContaining("has changed since");
+    }
+  }
+
+  @Test
+  void aTimeStampIsNoChange() throws IOException {
+    stopUnderGuest();
+    Attachments.of(bed.verbs).revoke(at("a"));
+    Files.setLastModifiedTime(bed.verbs.disks().path(at("a")), FileTime.fromMillis(0));
+    try (DiskServer next = bed.serving()) {
+      assertThat(next.exports().attach("p/a").refused()).isEmpty();
+    }
+  }
+
+  @Test
+  void aGuestIsAwaitedWhileItsProcessLivesAndAnyOtherForThirtySeconds() throws Exception {
+    bed.withDisk("b", SIZE);
+    try (NbdShell proxy = new NbdShell(bed.uri("p/b"))) {
+      proxy.run("read 0 512");
+      stopUnderGuest();
+    }
+    AtomicReference<Instant> now = new AtomicReference<>(Instant.EPOCH);
+    try (DiskServer next = bed.serving(now::get)) {
+      next.disks().reconcile();
+      // A tool that comes and goes is not the guest.
+      try (NbdShell tool = new NbdShell(bed.uri("p/a"))) {
+        tool.run("read 0 512");
+      }
+      ServerBed.awaitNoClient(next);
+      now.set(Instant.EPOCH.plusSeconds(29));
+      next.disks().reconcile();
+      assertThat(bed.states("b")).containsExactly(AttachmentState.AWAITING_RECONNECT);
+      now.set(Instant.EPOCH.plusSeconds(31));
+      next.disks().reconcile();
+      assertThat(bed.states("b")).isEmpty();
+      assertThat(bed.states("a")).containsExactly(AttachmentState.AWAITING_RECONNECT);
+    }
+  }
+
+  @Test
+  void aGuestWhoseWritesWereLostNeverSeesAFlushSucceed() throws IOException {
+    bed.end();
+    ServerProcess first = new ServerProcess(bed.home, bed.sockets);
+    NbdClient guest = bed.connect("p/a");
+    write(guest, 7);
+    first.kill();
+    ServerBed.abandon(guest);
+    try (NbdShell foreign = NbdShell.onFile(bed.verbs.disks().path(at("a")))) {
+      foreign.run("write -P 5 64k 512");
+    }
+    for (int start = 0; start < 2; start++) {
+      try (DiskServer _ = bed.serving()) {
+        NbdClient again = bed.connect("p/a");
+        assertThatThrownBy(() -> read(again)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> write(again, 1)).isInstanceOf(IOException.class);
+        assertThatThrownBy(again::flush).isInstanceOf(IOException.class);
+        ServerBed.abandon(again);
+        try (NbdShell restarted = new NbdShell(bed.uri("p/a"))) {
+          restarted.run("read -P 5 64k 512");
+        }
+      }
+    }
+  }
+
+  @Test
+  void aRowThatWasLostWithTheMetadataLogIsWrittenAgain() throws IOException {
+    try (NbdClient guest = bed.connect("p/a")) {
+      Attachments rows = Attachments.of(bed.verbs);
+      rows.release(rows.list(at("a")).getFirst());
+      ServerBed.await(() -> rows.isAttached(at("a")));
+      write(guest, 1);
+    }
+  }
+}
