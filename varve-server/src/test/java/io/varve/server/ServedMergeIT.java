@@ -342,16 +342,17 @@ class ServedMergeIT {
   @Test
   void aKillBeforeAJobDeletesItsOwnSnapshotLeavesNone() throws Exception {
     killAt("frozen");
-    assertThat(bed.verbs.snapshots().list(at("a"))).hasSize(1);
+    assertThat(bed.verbs.snapshots().list(at("a"))).isEmpty();
     process = new ServerProcess(bed.home, bed.sockets);
     requireAllMerged();
   }
 
   /// The kill frees the layer that the client wrote to, and the job gets it.
   @Test
-  void aKillRightBeforeAJobTakesItsLayersLeavesThemAlone() throws Exception {
+  void aKillRightBeforeAJobTakesItsLayersLosesNoWrite() throws Exception {
     killAt("claim");
-    assertThat(layers()).hasSize(3);
+    process = new ServerProcess(bed.home, bed.sockets);
+    requireAllMerged();
   }
 
   /// Kills the server at a step of a merge that another program runs.
@@ -361,8 +362,7 @@ class ServedMergeIT {
         Varve other = bed.engine((_, step) -> killIf(step.equals(moment), client))) {
       write(client, "-P 2 512k 1M");
       resumeForRunsByName(job);
-      assertThat(other.jobs().run(job).reason()).contains("crashed");
-      bed.verbs.jobs().setWindow(job, null);
+      assertThat(other.jobs().run(job).state()).isEqualTo(JobState.DONE);
     }
   }
 
