@@ -84,6 +84,7 @@ class LayeringTest {
           ".schedule",
           ".copies",
           ".upgrade",
+          ".legacy",
           ".service");
 
   private static final String[] JSON = {"tools.jackson..", "com.fasterxml.jackson.."};

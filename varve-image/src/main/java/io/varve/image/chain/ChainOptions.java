@@ -4,6 +4,7 @@ package io.varve.image.chain;
 import io.varve.image.KeySource;
 import io.varve.image.chain.map.FrozenSource;
 import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.Storage;
 import java.nio.file.Path;
@@ -215,6 +216,11 @@ public final class ChainOptions {
   /// See [Qcow2Options#notices()].
   public ChainOptions withNotices(Consumer<String> hearer) {
     return withLayers(layers.withNotices(hearer));
+  }
+
+  /// See [Qcow2Options#withRedoLogs].
+  public ChainOptions withRedoLogs(RedoLogs logs) {
+    return withLayers(layers.withRedoLogs(logs));
   }
 
   public ChainOptions withKeys(KeySource source) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.internal.legacy.LegacyWrites;
 import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.upgrade.UpkeepFileMigration;
 import java.util.ArrayList;
@@ -12,6 +13,8 @@ final class MigrationSteps {
 
   static List<MigrationStep> all() {
     List<MigrationStep> steps = new ArrayList<>();
+    // First: later steps delete the files of the old server.
+    steps.add(new LegacyWrites());
     steps.add(new AttachmentMigration());
     steps.add(new UpkeepFileMigration());
     return steps;
