@@ -6,17 +6,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.BusyException;
+import io.varve.engine.EngineConfig;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.serve.Attachments;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,8 +58,8 @@ class KilledServerIT {
         client.run("write -P 78 128k 4k");
         first.kill();
         try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
-          assertThat(next.said).anyMatch(line -> line.contains("replayed"));
           client.run("read -P 0 64k 64k");
+          next.awaitLog("p/a: replayed");
           client.run("read -P 1 0 64k");
           client.run("read -P 78 128k 4k");
           client.run("read -P 2 200k 5k");
@@ -61,96 +73,129 @@ class KilledServerIT {
     }
   }
 
-  /// `/run` has a tenth of the host's memory.
+  /// Each of these finds the disk with pending writes, from a home that has never run a server.
   @Test
-  void moreIsPutBackThanTheFolderOfTheSocketsHasRoomFor() throws IOException {
-    Path run = Files.createTempDirectory("run");
+  void commandsOfAnotherHomeKeepTheWritesOfAWaitingClient() throws IOException {
+    List<Consumer<Varve>> commands =
+        List.of(
+            other -> other.snapshots().create(at("a"), "between", SnapshotKindChoice.AUTO),
+            other -> {
+              other.snapshots().delete(at("a@between"));
+              other.jobs().runAll("p");
+            },
+            other ->
+                assertThat(other.upkeep().doctor("p", new DoctorSpec(true, true)).ailments())
+                    .anyMatch(
+                        each -> each.kind() == DoctorReport.Kind.AWAITS_SERVER && each.mended()));
+    Path home = Files.createDirectory(folder.resolve("other"));
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
-        ScratchFileSystem small = ScratchFileSystem.tmpfs(run, 2 << 20)) {
+        Varve other = Varve.open(EngineConfig.of(home, new MemoryCatalog()))) {
+      other.pools().rescan(folder.resolve("pool"));
       bed.end();
-      ServerProcess first = new ServerProcess(bed.home, small.root());
-      try (NbdShell client = NbdShell.waiting(small.root().resolve("nbd.sock"), "p/a")) {
-        client.run("write -P 5 1M 8M");
+      ServerProcess server = new ServerProcess(bed.home, bed.sockets);
+      try (NbdShell client = NbdShell.waiting(bed.sockets.resolve("nbd.sock"), "p/a")) {
+        // A merge then moves the small active layer down, and replaces its file.
+        client.run("write -P 9 10M 8M");
+        for (int i = 1; i <= commands.size(); i++) {
+          client.run("write -P %d %dM 64k".formatted(i, i));
+          server.kill();
+          assertThat(bed.read("a", i << 20)).isEqualTo(i);
+          assertThat(other.disks().isUnchanged(at("a"))).isFalse();
+          commands.get(i - 1).accept(other);
+          server = new ServerProcess(bed.home, bed.sockets);
+          client.run("flush");
+          client.run("read -P %d %dM 64k".formatted(i, i));
+        }
+        client.run("read -P 9 10M 8M");
+      } finally {
+        server.close();
+      }
+    }
+  }
+
+  /// The write that hangs in the kernel changes the layer's time stamp after the kill.
+  @Test
+  void aKillWhileTheFileSystemIsFrozenLosesNothing() throws IOException {
+    try (ScratchFileSystem xfs = ScratchFileSystem.xfs(folder);
+        ServerBed bed = new ServerBed(xfs.root()).withDisk("a", SIZE)) {
+      bed.end();
+      ServerProcess first = new ServerProcess(bed.home, bed.sockets);
+      try (NbdShell client = NbdShell.waiting(bed.sockets.resolve("nbd.sock"), "p/a")) {
+        client.run("write -P 7 0 128k");
+        ToolRun.of(List.of("xfs_freeze", "-f", xfs.root().toString())).ok();
+        try {
+          client.run("aio_write -P 7 0 4k");
+          first.signalKill();
+        } finally {
+          ToolRun.of(List.of("xfs_freeze", "-u", xfs.root().toString())).ok();
+        }
         first.kill();
-        try (ServerProcess next = new ServerProcess(bed.home, small.root())) {
-          assertThat(next.said).anyMatch(line -> line.startsWith("p/a: replayed"));
-          client.run("read -P 5 1M 8M");
+        Path layer = bed.verbs.disks().show(at("a")).file();
+        Files.setLastModifiedTime(layer, FileTime.from(Instant.now().plusSeconds(3600)));
+        try (ServerProcess _ = new ServerProcess(bed.home, bed.sockets)) {
+          client.run("flush");
+          client.run("read -P 7 0 128k");
           client.end();
         }
       }
-      assertThat(bed.home).isDirectoryNotContaining("glob:**.copied*");
-    } finally {
-      Files.delete(run.resolve("tmpfs"));
-      Files.delete(run);
     }
   }
 
+  /// A snapshot in between moves the changed layer out of the server's sight.
   @Test
-  void whatIsWrittenAfterTheKillByAnotherProgramStays() throws Exception {
-    try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE)) {
-      bed.end();
-      ServerProcess first = new ServerProcess(bed.home, bed.sockets);
-      NbdShell client = new NbdShell(bed.uri("p/a"));
-      client.run("write -P 1 0 64k");
-      first.kill();
-      // A VM that is started hours later.
-      Thread.sleep(1000);
-      try (NbdShell vm = NbdShell.onFile(bed.verbs.disks().path(at("a")))) {
-        vm.run("write -P 5 0 512");
-      }
-      try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
-        assertThat(next.said).anyMatch(line -> line.contains("discarded"));
-      }
-      assertThat(bed.read("a", 0)).isEqualTo(5);
-    }
-  }
-
-  @Test
-  void verbsLeaveADiskAloneWhileItsClientWaitsForTheNextServer() throws IOException {
+  void afterAForeignWriterTheOldClientGetsErrors() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE)) {
       bed.end();
       ServerProcess first = new ServerProcess(bed.home, bed.sockets);
       try (NbdShell client = NbdShell.waiting(bed.sockets.resolve("nbd.sock"), "p/a")) {
-        bed.verbs.snapshots().create(at("a"), "old", SnapshotKindChoice.AUTO);
-        client.run("write -P 2 64k 64k");
+        client.run("write -P 1 0 64k");
         first.kill();
-        assertThatThrownBy(
-                () -> bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO))
-            .isInstanceOf(BusyException.class)
-            .hasMessageContaining("a VM is waiting");
-        assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@old"), null))
-            .isInstanceOf(BusyException.class);
-        try (ServerProcess _ = new ServerProcess(bed.home, bed.sockets)) {
-          client.run("read -P 2 64k 64k");
-          bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+        try (NbdShell vm = NbdShell.onFile(bed.verbs.disks().show(at("a")).file())) {
+          vm.run("write -P 5 0 512");
+        }
+        bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
+        try (ServerProcess next = new ServerProcess(bed.home, bed.sockets)) {
+          next.awaitLog("p/a: discarded");
+          assertThatThrownBy(() -> client.run("write -f -P 2 1M 512"))
+              .hasMessageContaining("failed");
           client.end();
+          try (NbdShell restarted = new NbdShell(bed.uri("p/a"))) {
+            restarted.run("read -P 5 0 512");
+          }
         }
       }
     }
   }
 
-  /// That program does not know of the server.
   @Test
-  void aMergeOfAnotherHomeBetweenTwoServersPutsNothingElseIntoTheDisk() throws Exception {
+  void withoutItsLogADiskIsRefusedUntilItIsDetached() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE)) {
       bed.end();
-      ServerProcess first = new ServerProcess(bed.home, bed.sockets);
-      NbdShell client = new NbdShell(bed.uri("p/a"));
-      client.run("write -P 9 10M 8M");
-      bed.verbs.snapshots().create(at("a"), "old", SnapshotKindChoice.AUTO);
-      client.run("flush");
-      client.run("write -P 2 64k 1M");
-      first.kill();
-      Files.delete(bed.home.resolve("server"));
-      Thread.sleep(1000);
-      bed.verbs.snapshots().create(at("a"), "between", SnapshotKindChoice.AUTO);
-      bed.verbs.snapshots().delete(at("a@old"));
-      bed.verbs.jobs().runAll("p");
-      try (ServerProcess _ = new ServerProcess(bed.home, bed.sockets)) {
-        assertThat(bed.read("a", 64 << 10)).isIn(0, 2);
-        assertThat(bed.read("a", 1 << 20)).isIn(0, 2);
-        assertThat(bed.read("a", 10 << 20)).isEqualTo(9);
+      ServerProcess server = new ServerProcess(bed.home, bed.sockets);
+      try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
+        client.run("write -P 1 0 64k");
+        server.kill();
       }
+      UUID id = UUID.fromString(bed.key("a"));
+      long prefix = id.getMostSignificantBits() ^ id.getLeastSignificantBits();
+      try (var logs =
+          Files.newDirectoryStream(Path.of("/dev/shm"), "varve-redo-%016x*".formatted(prefix))) {
+        Files.delete(logs.iterator().next());
+      }
+
+      for (ThrowingCallable command :
+          List.<ThrowingCallable>of(
+              () -> bed.read("a", 0),
+              () -> bed.verbs.clones().full(at("a"), "copy", null),
+              () -> bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO))) {
+        assertThatThrownBy(command)
+            .isInstanceOfSatisfying(
+                BusyException.class, e -> assertThat(e.cure()).contains("detach --force"))
+            .hasMessageContaining("is missing");
+      }
+      assertThat(bed.verbs.disks().list("p")).hasSize(1);
+      Attachments.of(bed.verbs).revoke(at("a"));
+      assertThat(bed.read("a", 0)).isZero();
     }
   }
 

@@ -5,145 +5,317 @@ import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.QemuTools;
 import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Clients write to two disks without a pause. Beside them snapshots come each second and go again,
-/// layers are merged, clones are made, and the server is killed. `varve.iterations` is the number
-/// of minutes; the last third of them belongs to one server, whose memory and descriptors are
-/// watched.
+/// A seeded model over NBD. Clients write to two disks without a pause, while two homes take and
+/// delete snapshots, merge layers and make clones. In between comes each [Fault], in random order.
+///
+/// `varve.iterations` is the number of minutes; without it each fault comes once. The last third of
+/// the minutes belongs to one server, whose memory and descriptors are watched. `varve.seed`
+/// repeats the requests and the faults, but not their timing.
 @Tag("interop")
 class ServedSoakIT {
   private static final int BLOCKS = 4096;
+  private static final long SIZE = (long) BLOCKS * SoakClient.BLOCK;
   private static final int CLIENTS = 2;
   private static final int KEPT = 5;
   private static final List<String> DISKS = List.of("a", "b");
 
+  private enum Fault {
+    KILL,
+    KILL_THEN_COMMANDS,
+    KILL_DURING_SNAPSHOT,
+    STALL,
+    FULL,
+    POWER_CUT
+  }
+
   @TempDir Path folder;
+
   private final List<List<SoakClient>> clients = new ArrayList<>();
+  private final List<Thread> threads = new ArrayList<>();
   private final Deque<DiskAddress> snapshots = new ArrayDeque<>();
+  private final Map<DiskAddress, Integer> digests = new HashMap<>();
+  private final List<String> history = new ArrayList<>();
+  private Random random;
+  private SoakHost host;
+  private int names;
 
   @Test
   void nothingIsLostAndNothingGrows() throws Exception {
-    String iterations = System.getProperty("varve.iterations", "");
-    Duration whole =
-        iterations.isBlank()
-            ? Duration.ofSeconds(12)
-            : Duration.ofMinutes(Long.parseLong(iterations));
-    long killEvery = Math.min(60, whole.toSeconds() / 4);
-    try (ServerBed bed = new ServerBed(folder)) {
-      for (String disk : DISKS) {
-        bed.withDisk(disk, (long) BLOCKS * SoakClient.BLOCK);
-      }
-      bed.end();
-      ServerProcess server = new ServerProcess(bed.home, bed.sockets);
-      List<Thread> threads = start(bed);
-      Growth growth = new Growth();
-      long begin = System.nanoTime();
-      long killed = 0;
-      for (int i = 1; seconds(begin) < whole.toSeconds(); i++) {
-        long next = seconds(begin) + 1;
-        if (seconds(begin) < whole.toSeconds() * 2 / 3 && seconds(begin) >= killed + killEvery) {
-          server.kill();
-          server = new ServerProcess(bed.home, bed.sockets);
-          growth = new Growth();
-          killed = seconds(begin);
-        }
-        step(bed, i);
-        growth.look(server, i);
-        while (seconds(begin) < next) {
-          Thread.sleep(10);
-        }
-      }
-      clients.forEach(each -> each.forEach(SoakClient::end));
-      for (Thread thread : threads) {
-        thread.join();
-      }
-      server.close();
-      growth.requireFlat();
-      for (int i = 0; i < DISKS.size(); i++) {
-        judge(bed, DISKS.get(i), clients.get(i), moments(clients.get(i)));
-        Path file = bed.verbs.disks().path(at(DISKS.get(i)));
-        assertThat(QemuTools.require().check(file).corruptions()).isZero();
-      }
+    long seed = number("varve.seed", System.getenv("CI") == null ? new Random().nextInt() : 1);
+    random = new Random(seed);
+    try (SoakHost opened = new SoakHost(folder, DISKS, SIZE)) {
+      host = opened;
+      run(Duration.ofMinutes(number("varve.iterations", 0)));
+    } catch (AssertionError | RuntimeException | IOException e) {
+      List<String> last = history.subList(Math.max(0, history.size() - 8), history.size());
+      throw new AssertionError("-Dvarve.seed=%d, after %s".formatted(seed, last), e);
+    } finally {
+      all().forEach(SoakClient::halt);
     }
   }
 
-  private static long seconds(long since) {
-    return (System.nanoTime() - since) / 1_000_000_000;
+  private static long number(String property, long otherwise) {
+    String text = System.getProperty(property, "");
+    return text.isBlank() ? otherwise : Long.parseLong(text);
   }
 
-  private List<Thread> start(ServerBed bed) {
-    List<Thread> threads = new ArrayList<>();
+  private void run(Duration whole) throws Exception {
     int part = BLOCKS / CLIENTS;
     for (String disk : DISKS) {
-      List<SoakClient> all = new ArrayList<>();
+      clients.add(new ArrayList<>());
       for (int i = 0; i < CLIENTS; i++) {
-        all.add(new SoakClient(bed.uri("p/" + disk), i * part, part, threads.size()));
-        threads.add(Thread.ofPlatform().start(all.getLast()));
+        clients.getLast().add(new SoakClient(host.uri(disk), i * part, part, random.nextLong()));
       }
-      clients.add(all);
     }
-    return threads;
+    startClients();
+    long begin = System.nanoTime();
+    List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
+    if (!host.hasOwnFileSystem()) {
+      faults.removeAll(List.of(Fault.STALL, Fault.FULL, Fault.POWER_CUT));
+    }
+    do {
+      Collections.shuffle(faults, random);
+      for (Fault fault : faults) {
+        step();
+        awaitRequests(random.nextInt(10, 100));
+        history.add(fault.name());
+        inject(fault);
+      }
+    } while (System.nanoTime() - begin < whole.toNanos() * 2 / 3);
+    Growth growth = new Growth();
+    do {
+      step();
+      growth.look(host.server(), names);
+    } while (System.nanoTime() - begin < whole.toNanos());
+    growth.requireFlat();
+    finish();
+    System.out.printf("%d faults, %d replays by a server%n", history.size(), host.replays());
   }
 
-  private static List<SoakClient.Moment> moments(List<SoakClient> of) {
-    return of.stream().map(SoakClient::now).toList();
+  private void finish() throws Exception {
+    all().forEach(SoakClient::end);
+    joinClients();
+    host.stopServer();
+    assertThat(host.replays()).isPositive();
+    assertThat(host.logs()).isEmpty();
+    snapshots.forEach(this::requireUnchanged);
+    for (int i = 0; i < DISKS.size(); i++) {
+      judge(host.home(1), at(DISKS.get(i)), i, moments(i));
+      Path file = host.home(0).disks().path(at(DISKS.get(i)));
+      QemuTools.require().check(file).assertLeaksAtMost();
+    }
   }
 
-  /// A snapshot, and every few seconds a clone. Older snapshots go, and at times the newest.
-  private void step(ServerBed bed, int i) throws IOException {
-    clients.forEach(each -> each.forEach(SoakClient::requireGood));
-    int which = i % DISKS.size();
-    String disk = DISKS.get(which);
-    List<SoakClient> writers = clients.get(which);
-    List<SoakClient.Moment> before = moments(writers);
-    DiskAddress snapshot = at(disk + "@s" + i);
-    bed.verbs.snapshots().create(at(disk), "s" + i, SnapshotKindChoice.AUTO);
-    judge(bed, snapshot.toString(), writers, before);
-    if (i % 7 < 2) {
-      bed.verbs.snapshots().delete(snapshot);
-    } else {
-      snapshots.add(snapshot);
+  private List<SoakClient> all() {
+    return clients.stream().flatMap(List::stream).toList();
+  }
+
+  private void startClients() {
+    all().forEach(client -> threads.add(Thread.ofPlatform().daemon().start(client)));
+  }
+
+  private void joinClients() throws InterruptedException {
+    while (!threads.isEmpty()) {
+      threads.removeLast().join();
     }
-    if (i % 5 == 0) {
-      before = moments(writers);
-      bed.verbs.clones().fast(at(disk), "c" + i);
-      judge(bed, "c" + i, writers, before);
-      bed.verbs.disks().delete(at("c" + i), true, Duration.ZERO);
-      // The snapshot that the clone stood on goes with the others.
-      bed.verbs.snapshots().list(at(disk)).stream()
+    all().forEach(SoakClient::requireGood);
+  }
+
+  /// Each client fails by itself if a request gets no answer for long.
+  private void await(BooleanSupplier condition) {
+    while (!condition.getAsBoolean()) {
+      all().forEach(SoakClient::requireGood);
+      LockSupport.parkNanos(5_000_000);
+    }
+  }
+
+  private void awaitRequests(int more) {
+    Map<SoakClient, Long> before = new HashMap<>();
+    all().forEach(client -> before.put(client, client.requests()));
+    await(() -> all().stream().allMatch(client -> client.requests() >= before.get(client) + more));
+  }
+
+  private void inject(Fault fault) throws Exception {
+    switch (fault) {
+      case KILL -> host.killServer();
+      case KILL_THEN_COMMANDS -> {
+        host.killServer();
+        commandWithoutServer();
+        commandWithoutServer();
+      }
+      case KILL_DURING_SNAPSHOT -> killDuringSnapshot();
+      case STALL -> {
+        try (Closeable _ = host.stall()) {
+          // Lets requests run into the frozen file system.
+          LockSupport.parkNanos(random.nextLong(20, 200) * 1_000_000);
+          host.server().signalKill();
+        }
+        host.killServer();
+      }
+      case FULL -> fillFileSystem();
+      case POWER_CUT -> cutPower();
+    }
+    host.startServer();
+    adoptSnapshots();
+  }
+
+  private void commandWithoutServer() {
+    Varve home = host.home(random.nextInt(2));
+    int disk = random.nextInt(DISKS.size());
+    switch (random.nextInt(4)) {
+      case 0 -> judge(home, at(DISKS.get(disk)), disk, moments(disk));
+      case 1 -> home.upkeep().doctor("p", new DoctorSpec(true, true));
+      case 2 -> home.jobs().runAll("p");
+      default -> snapshot(home, disk);
+    }
+  }
+
+  private void killDuringSnapshot() throws Exception {
+    ServerProcess server = host.server();
+    long delay = random.nextLong(120_000_000);
+    Thread killer =
+        Thread.ofPlatform()
+            .start(() -> {
+              LockSupport.parkNanos(delay);
+              server.signalKill();
+            });
+    DiskAddress disk = at(DISKS.get(random.nextInt(DISKS.size())));
+    try {
+      host.home(random.nextInt(2)).snapshots().create(disk, "s" + ++names, SnapshotKindChoice.AUTO);
+    } catch (VarveException e) {
+      history.set(history.size() - 1, history.getLast() + " (" + e.reason() + ")");
+    }
+    killer.join();
+    host.killServer();
+  }
+
+  /// Writes fail, some halfway. The server is killed before there is space again.
+  private void fillFileSystem() throws IOException {
+    // In a new layer nearly every write needs space.
+    snapshot(host.home(0), 0);
+    SoakClient client = clients.getFirst().getFirst();
+    long errors = client.errors();
+    try (Closeable _ = host.fill()) {
+      long requests = client.requests();
+      await(() -> client.errors() > errors + 3 || client.requests() > requests + 2000);
+      host.killServer();
+    }
+  }
+
+  private void cutPower() throws Exception {
+    all().forEach(SoakClient::halt);
+    host.killServer();
+    joinClients();
+    host.cutPower();
+    for (int i = 0; i < DISKS.size(); i++) {
+      byte[] content = read(host.home(random.nextInt(2)), at(DISKS.get(i)));
+      for (SoakClient client : clients.get(i)) {
+        client.restartFrom(content, DISKS.get(i) + " after a power cut");
+      }
+    }
+    startClients();
+  }
+
+  private List<SoakClient.Moment> moments(int disk) {
+    return clients.get(disk).stream().map(SoakClient::now).toList();
+  }
+
+  private DiskAddress snapshot(Varve home, int disk) {
+    List<SoakClient.Moment> before = moments(disk);
+    String name = "s" + ++names;
+    home.snapshots().create(at(DISKS.get(disk)), name, SnapshotKindChoice.AUTO);
+    DiskAddress snapshot = at(DISKS.get(disk) + "@" + name);
+    digests.put(snapshot, Arrays.hashCode(judge(home, snapshot, disk, before)));
+    snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  /// A snapshot, and at times a clone. Older snapshots go, and at times the newest.
+  private void step() {
+    awaitRequests(20);
+    Varve home = host.home(random.nextInt(2));
+    int disk = random.nextInt(DISKS.size());
+    snapshot(home, disk);
+    if (random.nextInt(7) < 2) {
+      delete(home, snapshots.removeLast());
+    }
+    if (random.nextInt(5) == 0) {
+      List<SoakClient.Moment> before = moments(disk);
+      String clone = "c" + ++names;
+      home.clones().fast(at(DISKS.get(disk)), clone);
+      judge(home, at(clone), disk, before);
+      home.disks().delete(at(clone), true, Duration.ZERO);
+      adoptSnapshots();
+    }
+    while (snapshots.size() > KEPT) {
+      delete(home, snapshots.remove());
+    }
+    if (random.nextInt(3) == 0) {
+      home.jobs().runAll("p");
+    }
+  }
+
+  /// Those of clones and of interrupted commands go with the others.
+  private void adoptSnapshots() {
+    for (String disk : DISKS) {
+      host.home(0).snapshots().list(at(disk)).stream()
           .map(each -> at(disk + "@" + each.name()))
           .filter(each -> !snapshots.contains(each))
           .forEach(snapshots::add);
     }
-    while (snapshots.size() > KEPT) {
-      bed.verbs.snapshots().delete(snapshots.remove());
-    }
-    if (i % 3 == 0) {
-      bed.verbs.jobs().runAll("p");
+  }
+
+  private void delete(Varve home, DiskAddress snapshot) {
+    requireUnchanged(snapshot);
+    digests.remove(snapshot);
+    home.snapshots().delete(snapshot);
+  }
+
+  private void requireUnchanged(DiskAddress snapshot) {
+    if (digests.containsKey(snapshot)) {
+      assertThat(Arrays.hashCode(read(host.home(0), snapshot)))
+          .as("content of %s", snapshot)
+          .isEqualTo(digests.get(snapshot));
     }
   }
 
-  private static void judge(
-      ServerBed bed, String source, List<SoakClient> writers, List<SoakClient.Moment> before) {
-    ByteArrayOutputStream content = new ByteArrayOutputStream();
-    bed.verbs.data().read(at(source), 0, (long) BLOCKS * SoakClient.BLOCK, content);
-    byte[] disk = content.toByteArray();
-    for (int i = 0; i < writers.size(); i++) {
-      writers.get(i).requireIn(disk, before.get(i), source);
+  private static byte[] read(Varve home, DiskAddress source) {
+    ByteArrayOutputStream content = new ByteArrayOutputStream((int) SIZE);
+    home.data().read(source, 0, SIZE, content);
+    return content.toByteArray();
+  }
+
+  private byte[] judge(Varve home, DiskAddress source, int disk, List<SoakClient.Moment> before) {
+    byte[] content = read(home, source);
+    for (int i = 0; i < CLIENTS; i++) {
+      clients.get(disk).get(i).requireIn(content, before.get(i), source.toString());
     }
+    return content;
   }
 
   /// What one server takes of the host, from when it has warmed up.

@@ -13,22 +13,49 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.LockSupport;
 
 /// A server in a process of its own, to be killed.
 final class ServerProcess implements Closeable {
   private final Process process;
 
-  /// What it said until it could be used.
-  final List<String> said = new ArrayList<>();
+  /// Its log so far.
+  final List<String> said = new CopyOnWriteArrayList<>();
 
-  ServerProcess(Path home, Path sockets) throws IOException {
-    process = java(ServerProcess.class, home.toString(), sockets.toString());
+  private final Thread reader;
+
+  /// @param words what it serves in addition to the home's list
+  ServerProcess(Path home, Path sockets, String... words) throws IOException {
+    process =
+        java(ServerProcess.class, home.toString(), sockets.toString(), String.join(" ", words));
     BufferedReader out = process.inputReader();
     for (String line = out.readLine(); !"ready".equals(line); line = out.readLine()) {
       if (line == null) {
         throw new AssertionError("the server has ended: " + said);
       }
       said.add(line);
+    }
+    reader = Thread.ofPlatform().daemon().start(() -> collect(out));
+  }
+
+  private void collect(BufferedReader out) {
+    try {
+      for (String line; (line = out.readLine()) != null; ) {
+        said.add(line);
+      }
+    } catch (IOException _) {
+      // A kill closes the stream.
+    }
+  }
+
+  /// Waits for a line of its log.
+  void awaitLog(String text) {
+    for (int i = 0; said.stream().noneMatch(line -> line.contains(text)); i++) {
+      if (i == 3000 || !reader.isAlive()) {
+        throw new AssertionError("no '" + text + "' in the server's log: " + said);
+      }
+      LockSupport.parkNanos(10_000_000);
     }
   }
 
@@ -61,7 +88,8 @@ final class ServerProcess implements Closeable {
             line -> {
               System.out.println(line);
               System.err.println(line);
-            });
+            },
+            arguments[2].isEmpty() ? List.of() : List.of(arguments[2].split(" ", -1)));
     RunningVerbs verbs = new RunningVerbs();
     try (Varve varve =
             Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))));
@@ -107,9 +135,14 @@ final class ServerProcess implements Closeable {
     ToolRun.of(List.of("kill", now ? "-STOP" : "-CONT", String.valueOf(process.pid()))).ok();
   }
 
+  /// Sends SIGKILL. A process that hangs in a file system ends later.
+  void signalKill() {
+    process.destroyForcibly();
+  }
+
   /// Kills it as by `kill -9`.
   void kill() throws IOException {
-    process.destroyForcibly();
+    signalKill();
     awaitEnd();
   }
 
