@@ -19,7 +19,15 @@ import java.util.List;
 /// ends by noting its number in `varve_schema`.
 final class Schema {
   private static final List<String> STEPS =
-      List.of("catalog", "jobs", "holds", "undelete", "compaction", "snapshot_names", "own_books");
+      List.of(
+          "catalog",
+          "jobs",
+          "holds",
+          "undelete",
+          "compaction",
+          "snapshot_names",
+          "own_books",
+          "pool_format_3");
 
   /// The version of the newest step.
   static final int NEWEST = STEPS.size();

@@ -3,47 +3,46 @@ package io.varve.server;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.ffi.Fd;
+import io.varve.ffi.FileLocks;
+import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
+import io.varve.image.storage.FileErrors;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import org.jspecify.annotations.Nullable;
 
 /// Keeps a folder for one server, for as long as that lives. However it ends, the kernel drops the
 /// lock.
 final class ServerLock implements Closeable {
   private static final String FILE = "serve.lock";
 
-  private final FileChannel file;
+  private final Fd file;
 
-  private ServerLock(FileChannel file) {
+  private ServerLock(Fd file) {
     this.file = file;
   }
 
-  /// @param folder that is there
+  /// Locks only byte 0. Servers before pool format 3 lock the whole file, which is how the
+  /// migration recognizes them.
+  ///
+  /// @param folder must exist
   /// @param cure for a user who starts a second server
   /// @throws BusyException if a server has the folder
   static ServerLock take(Path folder, String cure) throws IOException {
-    FileChannel file =
-        FileChannel.open(folder.resolve(FILE), StandardOpenOption.WRITE, StandardOpenOption.CREATE);
-    if (tryLock(file) == null) {
+    Path path = folder.resolve(FILE);
+    Fd file;
+    try {
+      file = Fd.open(path, 0666, OpenFlag.WRITE, OpenFlag.CREATE);
+    } catch (SystemCallException e) {
+      throw FileErrors.of(path.toString(), "open", e);
+    }
+    if (!new FileLocks(file).tryExclusive(0, 1)) {
       file.close();
       throw new BusyException(ProblemCode.BUSY, "another server is already using " + folder, cure);
     }
     return new ServerLock(file);
-  }
-
-  private static @Nullable FileLock tryLock(FileChannel file) throws IOException {
-    try {
-      return file.tryLock();
-    } catch (OverlappingFileLockException _) {
-      // This process has it.
-      return null;
-    }
   }
 
   /// True if both are one folder.

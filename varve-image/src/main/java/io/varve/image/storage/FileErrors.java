@@ -9,12 +9,12 @@ import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 
 /// Turns a failed system call into the exception that a caller can act on, with the path in front.
-final class FileErrors {
+public final class FileErrors {
   private FileErrors() {}
 
   /// @param name the path as the user knows it
   /// @param doing what was being done, with position and length where it has them
-  static IOException of(String name, String doing, SystemCallException e) {
+  public static IOException of(String name, String doing, SystemCallException e) {
     String reason = doing + ": " + e.reason();
     IOException result =
         switch (e.errno()) {

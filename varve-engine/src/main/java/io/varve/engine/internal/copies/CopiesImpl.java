@@ -5,7 +5,6 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineServices;
@@ -85,7 +84,7 @@ public final class CopiesImpl implements Copies {
     return Problems.guard(() -> {
       List<Followed> followed = followed();
       List<CopyView> views = new ArrayList<>();
-      for (PoolRow pool : parts.context().read(CatalogTx::pools)) {
+      for (PoolRow pool : parts.context().respondingPools()) {
         try {
           addViews(new PoolSite(pool), followed, views);
         } catch (IOException | VarveException e) {

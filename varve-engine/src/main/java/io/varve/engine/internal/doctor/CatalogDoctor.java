@@ -7,6 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.model.DoctorReport.Kind;
@@ -46,6 +47,13 @@ final class CatalogDoctor {
     boolean missing = missing();
     UnknownReaders unknown = UnknownReaders.of(context, site).compared();
     context.write(tx -> compare(tx, files.found(), unknown));
+    context
+        .rows()
+        .lostTransactions(site)
+        .ifPresent(evidence ->
+            differs(
+                site.root().resolve(Rows.FILE_NAME),
+                "it has lost transactions or was restored from a backup: " + evidence));
     if (differences.isEmpty()) {
       return List.of();
     }
@@ -190,6 +198,13 @@ final class CatalogDoctor {
             file.file(),
             "it is snapshot '%s', but the metadata lists it as '%s'"
                 .formatted(file.identity().snapshotName(), name == null ? "none" : name.name()));
+      } else if (name != null && file.identity().held() != tx.hold(name.id()).isPresent()) {
+        differs(
+            file.file(),
+            (file.identity().held()
+                    ? "snapshot '%s' is held, but the metadata lists no hold"
+                    : "snapshot '%s' is not held, but the metadata lists a hold")
+                .formatted(name.name()));
       }
     }
   }

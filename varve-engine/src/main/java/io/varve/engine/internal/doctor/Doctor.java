@@ -135,7 +135,7 @@ public final class Doctor {
       }
     }
     new PoolFile(site.row().id(), site.row().name(), extended)
-        .withBooks(parts.context().rows().hadBooks(site))
+        .withBooks(parts.context().rows().hadLog(site))
         .write(site.root());
   }
 

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 
 /// Snapshots that must not be deleted.
@@ -29,10 +31,26 @@ public final class Holds {
 
   private Holds() {}
 
+  /// The hold on a snapshot. The layer's header counts too, because the log may have lost its last
+  /// transactions.
+  public static Optional<HoldRow> find(Context context, PoolSite site, SnapshotRow row) {
+    return context
+        .read(tx -> tx.hold(row.id()))
+        .or(() ->
+            LayerFiles.isHeld(site, row)
+                ? Optional.of(
+                    new HoldRow(
+                        row.id(),
+                        "",
+                        "the hold is in its header, but missing from the metadata log",
+                        context.now()))
+                : Optional.empty());
+  }
+
   /// Refuses if a user or a replica holds one of them.
   public static void requireFree(Context context, Resolver.Found disk, List<SnapshotRow> rows) {
     for (SnapshotRow row : rows) {
-      HoldRow hold = context.read(tx -> tx.hold(row.id())).orElse(null);
+      HoldRow hold = find(context, disk.site(), row).orElse(null);
       if (hold != null) {
         String snapshot = disk.address() + "@" + row.name();
         List<String> forget =

@@ -19,6 +19,7 @@ import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.model.DiskIo;
@@ -150,14 +151,20 @@ public final class Rescan {
 
   private RescanReport run(PoolSite site, LeftAlone left) throws IOException {
     site.requirePresent();
+    Rows rows = parts.context().rows();
+    if (!rows.isMigrated(site) && rows.damage(site) != null) {
+      // The migration needs a readable log, and cannot run under the pool's lock.
+      try (PoolLocks.Held held = parts.context().locks().wholePool(site)) {
+        renewIfDamaged(site, held);
+      }
+    }
+    rows.requireMigrated(site);
     if (parts.context().rows().damage(site) == null) {
       // Some of them need the lock of another family, and nobody has that beside the whole pool's.
       parts.journal().recoverUnborn(site);
     }
-    try (PoolLocks.Held _ = parts.context().locks().wholePool(site)) {
-      if (parts.context().rows().damage(site) != null) {
-        parts.context().rows().renew(site);
-      }
+    try (PoolLocks.Held held = parts.context().locks().wholePool(site)) {
+      renewIfDamaged(site, held);
       List<String> failed = recover(site, left);
       List<Path> undone = HalfMerges.undo(site);
       PoolScan scan = PoolScan.of(site, registered(site));
@@ -182,7 +189,14 @@ public final class Rescan {
       disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
       SideMaps.keepOnly(site, families);
       parts.rename().settle(site, null);
+      rows.rescanned(site);
       return report;
+    }
+  }
+
+  private void renewIfDamaged(PoolSite site, PoolLocks.Held pool) throws IOException {
+    if (parts.context().rows().damage(site) != null) {
+      parts.context().rows().renew(site, pool.fence());
     }
   }
 

@@ -77,6 +77,7 @@ public final class Verbs {
         Resolver.Found found = resolver.disk(address);
         PoolSite site = found.site();
         site.requirePresent();
+        context.rows().requireMigrated(site);
         UUID family = found.disk().family();
         Optional<T> done =
             withRoom(
@@ -161,6 +162,7 @@ public final class Verbs {
     for (DiskAddress address : addresses) {
       disks.add(resolver.disk(address));
       disks.getLast().site().requirePresent();
+      context.rows().requireMigrated(disks.getLast().site());
     }
     return disks;
   }
@@ -288,6 +290,7 @@ public final class Verbs {
   /// Runs the making of something new in a pool, under the lock of a new family.
   public <T> T inPool(PoolSite site, UUID family, InFamily<T> making) throws IOException {
     site.requirePresent();
+    context.rows().requireMigrated(site);
     Layers.requireAny(context, site);
     journal.recoverUnborn(site);
     try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {

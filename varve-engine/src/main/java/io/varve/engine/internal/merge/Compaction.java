@@ -85,10 +85,12 @@ public final class Compaction {
   ///
   /// @param pool this one alone, or null for all
   public void byPolicy(@Nullable UUID pool) {
-    List<PoolRow> rows = context.read(tx -> tx.pools());
+    List<PoolRow> rows =
+        pool == null
+            ? context.respondingPools()
+            : context.read(tx -> tx.pool(pool)).stream().toList();
     for (PoolRow row : rows) {
-      boolean meant = pool == null || pool.equals(row.id());
-      if (meant && !row.compaction().isOff()) {
+      if (!row.compaction().isOff()) {
         try {
           PoolSite site = new PoolSite(row);
           site.requirePresent();

@@ -7,6 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -49,6 +50,9 @@ public final class TakenSnapshot {
       return Optional.of(0L);
     }
     SnapshotRow name = found.get();
+    if (LayerFiles.isHeld(job.site(), name)) {
+      return Optional.empty();
+    }
     String disk = context.read(tx -> tx.disk(name.disk())).map(DiskRow::name).orElse("");
     return Optional.of(
         reaper

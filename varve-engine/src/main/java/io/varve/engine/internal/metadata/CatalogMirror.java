@@ -12,75 +12,69 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.metadata.Changes.Change;
 import io.varve.engine.internal.metadata.Tables.IoRow;
 import io.varve.engine.internal.row.RawRow;
 import java.lang.System.Logger.Level;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// Gives a program's own catalog the rows of virtual pools, as they change: for what else the
-/// program does with them. Nothing in the engine relies on these copies.
+/// Copies the built-in rows of virtual pools to an embedding program's catalog as they change
+/// ([Catalog#takesCopies]). The engine does not rely on these copies.
 final class CatalogMirror {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
-  private final Catalog home;
+  private final Catalog catalog;
 
-  /// Pools whose copy was made whole since this engine began.
-  private final Set<UUID> whole = new HashSet<>();
+  /// Pools that this engine has copied completely.
+  private final Set<UUID> complete = ConcurrentHashMap.newKeySet();
 
-  CatalogMirror(Catalog home) {
-    this.home = home;
+  CatalogMirror(Catalog catalog) {
+    this.catalog = catalog;
   }
 
-  private record Change(Table<?> table, Object id, @Nullable Object row) {}
-
-  /// Called between the end of a transaction and [Tables#keep].
-  void bring(UUID pool, Tables tables) {
-    if (!home.takesCopies() || tables.changes.none()) {
+  /// Copies a committed transaction. The caller still holds the log's lock, which keeps the order.
+  void copy(UUID pool, Tables tables) {
+    List<Change> changes = catalog.takesCopies() ? tables.changes.list() : List.of();
+    if (changes.isEmpty()) {
       return;
     }
-    List<Change> changes = new ArrayList<>();
-    tables.changes.read((table, id, row) -> changes.add(new Change(table, id, row)));
     try {
-      copy(pool, tables, whole.contains(pool) ? changes : null);
-      whole.add(pool);
+      copy(pool, tables, complete.contains(pool) ? changes : null);
     } catch (RuntimeException _) {
-      // It may have been changed by others.
-      copyAnew(pool, tables);
+      // Another engine may have changed the copy.
+      complete.remove(pool);
+      try {
+        copy(pool, tables, null);
+      } catch (RuntimeException e) {
+        LOGGER.log(Level.WARNING, "no rows are copied to the catalog: " + e.getMessage());
+      }
     }
   }
 
-  private void copyAnew(UUID pool, Tables tables) {
-    whole.remove(pool);
-    try {
-      copy(pool, tables, null);
-      whole.add(pool);
-    } catch (RuntimeException e) {
-      // The books have it, and that is what counts.
-      LOGGER.log(Level.WARNING, "no rows are copied to the catalog: " + e.getMessage());
-    }
-  }
-
+  /// @param changes null to copy all rows
   private void copy(UUID pool, Tables tables, @Nullable List<Change> changes) {
-    home.inTransaction(tx -> {
+    catalog.inTransaction(tx -> {
       if (changes == null) {
         all(tx, pool, tables);
-      } else {
-        changes.stream()
-            .filter(change -> change.row == null)
-            .forEach(change -> remove(tx, tables, change));
-        for (Table<?> table : tables.all()) {
-          changes.stream()
-              .filter(change -> change.table == table && change.row != null)
-              .forEach(change -> put(tx, tables, change.row));
+        return true;
+      }
+      changes.stream()
+          .filter(change -> change.after() == null)
+          .forEach(change -> remove(tx, tables, change));
+      for (Table<?> table : tables.all()) {
+        for (Change change : changes) {
+          if (change.table() == table && change.after() != null) {
+            put(tx, tables, change.after());
+          }
         }
       }
       return true;
     });
+    complete.add(pool);
   }
 
   private static void all(CatalogTx tx, UUID pool, Tables tables) {
@@ -94,28 +88,28 @@ final class CatalogMirror {
   }
 
   private static void remove(CatalogTx tx, Tables tables, Change change) {
-    if (change.id instanceof MemberRow member) {
+    if (change.id() instanceof MemberRow member) {
       tx.removeMember(member);
       return;
     }
-    if (!(change.id instanceof UUID id)) {
+    if (!(change.id() instanceof UUID id)) {
       return;
     }
-    if (change.table == tables.disks) {
+    if (change.table() == tables.disks) {
       tx.deleteDisk(id);
-    } else if (change.table == tables.layers) {
+    } else if (change.table() == tables.layers) {
       tx.deleteLayer(id);
-    } else if (change.table == tables.snapshots) {
+    } else if (change.table() == tables.snapshots) {
       tx.deleteSnapshot(id);
-    } else if (change.table == tables.holds) {
+    } else if (change.table() == tables.holds) {
       tx.deleteHold(id);
-    } else if (change.table == tables.deleted) {
+    } else if (change.table() == tables.deleted) {
       tx.deleteDeleted(id);
-    } else if (change.table == tables.intents) {
+    } else if (change.table() == tables.intents) {
       tx.deleteIntent(id);
-    } else if (change.table == tables.jobs) {
+    } else if (change.table() == tables.jobs) {
       tx.deleteJob(id);
-    } else if (change.table == tables.io) {
+    } else if (change.table() == tables.io) {
       tx.resetDiskIo(id);
     }
   }

@@ -1,56 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// The rows that one transaction has touched, each as it was before: enough to take all of it back,
-/// and to write it down.
+/// The rows that one transaction has touched, in the order of their first change.
 final class Changes {
-  private record Place(Table<?> table, Object id) {}
+  /// @param before null if the row was inserted
+  /// @param after null if it was deleted
+  record Change(Table<?> table, Object id, @Nullable Object before, @Nullable Object after) {}
 
-  /// Null where a row was not there. In the order of the first touch.
-  private final Map<Place, @Nullable Object> before = new LinkedHashMap<>();
+  private record RowId(Table<?> table, Object id) {}
 
-  /// Takes the changed rows one by one.
-  interface Reader {
-    /// @param row as it is now, or null where it is gone
-    void changed(Table<?> table, Object id, @Nullable Object row);
+  private final Map<RowId, Optional<Object>> before = new LinkedHashMap<>();
+
+  void record(Table<?> table, Object id, @Nullable Object previous) {
+    before.putIfAbsent(new RowId(table, id), Optional.ofNullable(previous));
   }
 
-  void note(Table<?> table, Object id, @Nullable Object row) {
-    Place place = new Place(table, id);
-    if (!before.containsKey(place)) {
-      before.put(place, row);
-    }
-  }
-
-  void forEachPrevious(java.util.function.Consumer<Object> reader) {
-    before.values().stream().filter(java.util.Objects::nonNull).forEach(reader);
-  }
-
-  boolean none() {
-    return before.isEmpty();
-  }
-
-  void read(Reader reader) {
-    before.forEach((place, was) -> {
-      Object now = place.table.get(place.id);
-      if (now != null || was != null) {
-        reader.changed(place.table, place.id, now);
+  /// Omits rows that were inserted and deleted again.
+  List<Change> list() {
+    List<Change> changes = new ArrayList<>();
+    before.forEach((row, previous) -> {
+      Object now = row.table.get(row.id);
+      if (now != null || previous.isPresent()) {
+        changes.add(new Change(row.table, row.id, previous.orElse(null), now));
       }
     });
-  }
-
-  /// Every row is again as it was.
-  void undo() {
-    before.forEach((place, row) -> place.table.restore(place.id, row));
-    before.clear();
-  }
-
-  /// They are what holds from now on.
-  void keep() {
-    before.clear();
+    return changes;
   }
 }

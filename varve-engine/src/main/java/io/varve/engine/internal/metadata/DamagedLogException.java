@@ -3,7 +3,7 @@ package io.varve.engine.internal.metadata;
 
 import java.io.IOException;
 
-/// The file of a pool's books is not as Varve wrote it.
+/// A metadata log is not as Varve wrote it.
 final class DamagedLogException extends IOException {
   private static final long serialVersionUID = 1L;
 

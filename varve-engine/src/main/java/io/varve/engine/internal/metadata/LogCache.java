@@ -1,75 +1,119 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
-import io.varve.engine.VarveException;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.internal.metadata.PoolLog.Place;
-import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.Problems;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.UUID;
+import java.util.Arrays;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
-/// Copies of the books of all pools that were used, in the home folder: for lists while a pool is
-/// away. Nothing is changed by what they tell, so they are not flushed.
+/// The home's copy of one pool's log, `books/<pool id>`. It supplies the rows while the pool is
+/// unavailable, seeds a rescan after damage, and proves which transactions the log once contained.
+///
+/// It is not flushed. A copy that is missing or cannot be read counts as none.
 final class LogCache {
-  private final Path folder;
+  private final PoolRow pool;
+  private final Path copy;
 
-  LogCache(Path home) {
-    this.folder = home.resolve("books");
+  /// Exists from the discovery of lost transactions until the next rescan.
+  private final Path lossRecord;
+
+  LogCache(Path home, PoolRow pool) {
+    this.pool = pool;
+    this.copy = home.resolve("books").resolve(pool.id().toString());
+    this.lossRecord = copy.resolveSibling(pool.id() + ".lost");
   }
 
-  private Path file(UUID pool) {
-    return folder.resolve(pool.toString());
-  }
-
-  boolean exists(UUID pool) {
-    return Files.exists(file(pool));
-  }
-
-  /// What was last known of a pool, to be read.
-  ///
-  /// @param refusal why it cannot be changed
-  PoolLog of(PoolSite site, VarveException refusal, PoolLocks locks) {
-    UUID pool = site.row().id();
-    return new PoolLog(new Place(site, new LogFile(file(pool), pool), refusal), locks);
-  }
-
-  /// The rows that were last known of a pool.
-  Tables of(UUID pool) {
-    Tables tables = new Tables();
-    try {
-      new LogFile(file(pool), pool).read(tables);
-    } catch (IOException _) {
-      tables.clear();
-    }
-    return tables;
-  }
-
-  /// Brings the copy up to the books, if they have changed.
-  void keep(PoolLog book) {
-    Path copy = file(book.site().row().id());
-    Path own = book.site().root().resolve(LogFile.NAME);
-    try {
-      if (!Files.exists(copy) || Files.size(copy) != book.length()) {
-        Files.createDirectories(folder);
-        AtomicFile.of(copy)
-            .withoutFlush()
-            .preparedBy(
-                made -> Files.setPosixFilePermissions(made, Files.getPosixFilePermissions(own)))
-            .write(Files.readAllBytes(own));
+  /// The committed bytes of a log, and who may read them.
+  @SuppressWarnings("ArrayRecordComponent")
+  record Content(byte[] bytes, Ownership ownership) {
+    /// @throws IOException also if the file no longer begins with `state`
+    static Content of(Path log, LogState state) throws IOException {
+      byte[] bytes = Arrays.copyOf(LogFile.read(log, null).bytes(), Math.toIntExact(state.end()));
+      byte[] last = state.last().bytes();
+      if (!Arrays.equals(bytes, bytes.length - last.length, bytes.length, last, 0, last.length)) {
+        throw new IOException(log + " was replaced");
       }
-    } catch (IOException _) {
-      // Then lists have an older one, or none.
+      return new Content(bytes, Ownership.of(log));
     }
   }
 
-  void delete(UUID pool) {
-    try {
-      Files.deleteIfExists(file(pool));
+  boolean exists() {
+    return Files.exists(copy);
+  }
+
+  CommitLine lastCommit() {
+    try (LogFile file = LogFile.open(copy, false)) {
+      return file.lastCommit();
     } catch (IOException _) {
-      // It is overwritten should the pool come back.
+      return CommitLine.NONE;
     }
+  }
+
+  @Nullable LogState read() {
+    try {
+      return new LogFormat(copy, pool.id()).decode(null, LogFile.read(copy, null), _ -> {});
+    } catch (IOException _) {
+      return null;
+    }
+  }
+
+  void store(Content content) throws IOException {
+    Files.createDirectories(LayerFiles.folderOf(copy));
+    AtomicFile.of(copy)
+        .withoutFlush()
+        .preparedBy(made -> Files.setPosixFilePermissions(made, content.ownership().mode()))
+        .write(content.bytes());
+  }
+
+  /// Records that the log lacks an acknowledged transaction, and returns the warning.
+  String recordLoss(CommitLine expected, CommitLine found) {
+    String evidence =
+        found.number() < expected.number()
+            ? "it ends at transaction " + found.number() + ", but had reached " + expected.number()
+            : "its transaction " + expected.number() + " was replaced";
+    try {
+      AtomicFile.createFolder(LayerFiles.folderOf(lossRecord));
+      AtomicFile.of(lossRecord).write(evidence);
+      return lossWarning(evidence);
+    } catch (IOException e) {
+      return lossWarning(evidence) + " This warning will not be repeated: " + Problems.reason(e);
+    }
+  }
+
+  /// The evidence of lost transactions, until [#clearLoss].
+  Optional<String> loss() {
+    try {
+      return Files.exists(lossRecord)
+          ? Optional.of(Files.readString(lossRecord))
+          : Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(Problems.reason(e));
+    }
+  }
+
+  String lossWarning(String evidence) {
+    return ("the metadata log of pool '%s' has lost transactions or was restored from a backup: %s."
+            + " Recover disks, snapshots and holds with 'varve pool rescan %1$s', then check recent"
+            + " changes to schedules, VMs and attachments.")
+        .formatted(pool.name(), evidence);
+  }
+
+  void clearLoss() throws IOException {
+    if (AtomicFile.of(lossRecord).delete() && lastCommit().number() > 0) {
+      // It may still be the evidence.
+      AtomicFile.of(copy).delete();
+    }
+  }
+
+  void delete() throws IOException {
+    clearLoss();
+    AtomicFile.of(copy).withoutFlush().delete();
   }
 }

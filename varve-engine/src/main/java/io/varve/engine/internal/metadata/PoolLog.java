@@ -1,217 +1,393 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.BusyException;
+import io.varve.engine.DamagedException;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.Catalog;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Rows;
+import io.varve.engine.internal.pool.SetAside;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/// The books of one pool as one engine has them. Within a transaction they are read once, and from
-/// the first change on no other program writes to them.
+/// One engine's access to the log of one pool. A virtual pool's log is in its directory. An
+/// external pool's is in the home, and contains only feature rows.
+///
+/// Thread-safe. Readers share immutable [LogState]s and take no lock.
 final class PoolLog {
-  /// Where they lie, and whether they can be written.
+  private static final Duration LOCK_POLL = Duration.ofMillis(2);
+  private static final Duration LOCK_WAIT = Duration.ofSeconds(10);
+
+  /// The rows that a transaction reads.
   ///
-  /// @param file null for rows that are in memory already
-  /// @param refusal null for the pool's own; else why there is only a copy to read
-  record Place(PoolSite site, @Nullable LogFile file, @Nullable VarveException refusal) {
-    private LogFile own() {
-      if (file == null || refusal != null) {
-        throw refusal == null ? new IllegalStateException("no file") : refusal;
-      }
-      return file;
-    }
+  /// @param unavailable why the log cannot be read; `state` is then the last known one
+  record Reading(LogState state, @Nullable VarveException unavailable) {}
+
+  /// @param nanos when the read began, or when the commit had ended
+  private record Timed(LogState state, long nanos) {}
+
+  /// Fetches what follows a known state.
+  @FunctionalInterface
+  interface Source {
+    LogFormat.Chunk after(@Nullable LogState known) throws IOException;
   }
 
-  private final Place place;
+  private final PoolSite site;
+  private final Path path;
+  private final LogFormat format;
+  private final EngineConfig config;
   private final PoolLocks locks;
-  private final Tables tables;
-  private boolean seen;
+  private final LogCache cache;
+  private final BoundedIo io;
+  private final AtomicReference<@Nullable Timed> latest = new AtomicReference<>();
 
-  /// When the tables were last as the file is; see [Call#isRecent].
-  private long readAt;
+  /// Queues this engine's writers, which would otherwise poll the file lock against each other.
+  private final ReentrantLock writers = new ReentrantLock(true);
 
-  private PoolLocks.@Nullable Held held;
+  /// The newest transaction that this home knows to have been durable.
+  private volatile CommitLine acknowledged;
 
-  PoolLog(Place place, PoolLocks locks) {
-    this(place, locks, new Tables());
-  }
+  private volatile @Nullable LogState cached;
 
-  private PoolLog(Place place, PoolLocks locks, Tables tables) {
-    this.place = place;
+  PoolLog(PoolSite site, EngineConfig config, PoolLocks locks) {
+    UUID pool = site.row().id();
+    this.site = site;
+    this.path =
+        site.virtual()
+            ? site.root().resolve(Rows.FILE_NAME)
+            : config.home().resolve("external").resolve(pool.toString());
+    this.format = new LogFormat(path, pool);
+    this.config = config;
     this.locks = locks;
-    this.tables = tables;
-  }
-
-  /// What is known of a pool that has gone away since it was read.
-  PoolLog asCopy(VarveException refusal) {
-    return new PoolLog(new Place(place.site(), null, refusal), locks, tables);
+    this.cache = new LogCache(config.home(), site.row());
+    this.io = new BoundedIo(site);
+    this.acknowledged = cache.lastCommit();
   }
 
   PoolSite site() {
-    return place.site();
+    return site;
   }
 
-  /// True if the pool is where it was. Within a transaction it is.
-  boolean isUsable(PoolSite now) throws IOException {
-    if (seen || held != null) {
-      return true;
-    }
-    if (isCopy() || !now.root().equals(site().root())) {
-      return false;
-    }
-    if (Call.isRecent(readAt)) {
-      return true;
-    }
-    return now.hasBooks() && PoolFile.read(now.root()).id().equals(now.row().id());
+  Path path() {
+    return path;
   }
 
-  /// True for a copy of books that cannot be reached.
-  boolean isCopy() {
-    return place.refusal() != null;
+  LogCache cache() {
+    return cache;
   }
 
-  /// Bytes of its file that hold transactions.
-  long length() {
-    return place.own().length();
+  /// The newest state that this engine has seen. Does no I/O.
+  @Nullable LogState peek() {
+    Timed known = latest.get();
+    return known == null ? null : known.state();
   }
 
-  /// The rows, as they were when this transaction asked first.
-  Tables read() throws IOException {
-    if (!seen && held == null) {
-      if (isCopy()) {
-        return readCopy();
-      }
-      if (!Call.isRecent(readAt)) {
-        readFile();
-      }
-    }
-    seen = true;
-    return tables;
-  }
-
-  /// Returns false if there was nothing new.
-  private boolean readFile() throws IOException {
-    long now = System.nanoTime();
-    boolean news = place.own().read(tables);
-    readAt = now;
-    return news;
-  }
-
-  /// There may be none, or one of which a crash left a part.
-  Tables readCopy() {
-    try {
-      if (place.file() != null) {
-        place.file().read(tables);
-      }
-    } catch (IOException _) {
-      tables.clear();
-    }
-    seen = true;
-    return tables;
-  }
-
-  boolean isHeld() {
-    return held != null;
-  }
-
-  /// The rows to change. No other program does from here on.
+  /// Reads new transactions. If the log is unavailable, returns the last known rows.
   ///
-  /// @param wait false where the transaction holds books that others may take later than these
-  /// @throws RetryTransactionException if one did since this transaction has read them, or does now
-  Tables change(boolean wait) throws IOException {
-    // Refuses where there is only a copy.
-    place.own();
-    if (held == null) {
-      UUID pool = site().row().id();
-      PoolLocks.Held lock = wait ? locks.books(site()) : locks.tryBooks(site());
-      if (lock == null) {
-        throw RetryTransactionException.alone(pool);
+  /// @param catalog the catalog transaction that this thread is in, if any
+  Reading read(@Nullable CatalogTx catalog) {
+    Timed known = latest.get();
+    if (known != null && known.state().file() != null && Call.isRecent(known.nanos())) {
+      return new Reading(known.state(), null);
+    }
+    try {
+      return new Reading(refresh(before -> onPool(() -> fetch(before))), null);
+    } catch (NoLogYet _) {
+      return new Reading(catalogRows(catalog), null);
+    } catch (IOException e) {
+      return new Reading(lastKnown(catalog), unreadable(e));
+    } catch (VarveException e) {
+      return new Reading(lastKnown(catalog), e);
+    }
+  }
+
+  /// A caller that holds a lock in the pool must see current rows, however long that takes. Any
+  /// other may only be searching or listing, and must not hang with this pool.
+  private <T> T onPool(Problems.Body<T> action) throws IOException {
+    return !site.virtual() || Fence.isHeld(site) ? action.run() : io.call(action);
+  }
+
+  /// The pool predates its log.
+  private static final class NoLogYet extends IOException {
+    private static final long serialVersionUID = 1L;
+  }
+
+  private LogFormat.Chunk fetch(@Nullable LogState known) throws IOException {
+    IOException failure = null;
+    LogFormat.Chunk chunk = null;
+    try {
+      chunk = LogFile.read(path, known);
+      if (chunk.offset() > 0 && known != null && known.isCurrentFormat()) {
+        return chunk;
       }
-      boolean read = false;
-      boolean news;
-      try {
-        news = readFile();
-        read = true;
-      } finally {
-        if (!read) {
-          lock.close();
+    } catch (IOException e) {
+      failure = e;
+    }
+    boolean expected =
+        site.virtual()
+            ? site.requirePoolFile().hasBooks() || (chunk != null && LogFormat.isCurrent(chunk))
+            : !(failure instanceof NoSuchFileException);
+    if (!expected) {
+      throw new NoLogYet();
+    }
+    if (chunk == null) {
+      throw Objects.requireNonNull(failure);
+    }
+    return chunk;
+  }
+
+  /// Applies new transactions, and notices if acknowledged ones have disappeared.
+  LogState refresh(Source source) throws IOException {
+    CommitLine expected = acknowledged;
+    long nanos = System.nanoTime();
+    LogState known = peek();
+    List<CommitLine> sameNumber = new ArrayList<>();
+    LogState state =
+        format.decode(
+            known,
+            source.after(known),
+            commit -> {
+              if (commit.number() == expected.number()) {
+                sameNumber.add(commit);
+              }
+            });
+    if (state.last().number() < expected.number()
+        || !sameNumber.stream().allMatch(expected::equals)) {
+      acknowledged = CommitLine.NONE;
+      config.progress().warning(cache.recordLoss(expected, state.last()));
+    } else if (known == null) {
+      cache.loss().map(cache::lossWarning).ifPresent(config.progress()::warning);
+    }
+    return publish(state, nanos);
+  }
+
+  private LogState publish(LogState state, long nanos) {
+    Timed fresh = new Timed(state, nanos);
+    // A slow reader must not hide a commit that happened meanwhile.
+    latest.updateAndGet(old -> old == null || nanos - old.nanos() >= 0 ? fresh : old);
+    return state;
+  }
+
+  LogState committed(LogState state) {
+    acknowledged = state.last();
+    return publish(state, System.nanoTime());
+  }
+
+  /// The rows in memory, else the home's cached copy, else whatever the catalog has.
+  LogState lastKnown(@Nullable CatalogTx catalog) {
+    LogState known = peek();
+    if (known == null && cached == null) {
+      cached = cache.read();
+    }
+    known = known == null ? cached : known;
+    return known == null ? catalogRows(catalog) : known;
+  }
+
+  private LogState catalogRows(@Nullable CatalogTx catalog) {
+    if (!site.virtual()) {
+      return LogState.of(new Tables());
+    }
+    Catalog.Work<Tables> query = tx -> PoolV1Migration.rows(tx, site.row());
+    return LogState.of(
+        catalog == null ? config.catalog().inTransaction(query) : query.run(catalog));
+  }
+
+  /// @throws BusyException if the pool's file system hangs
+  void probe() throws IOException {
+    io.call(() -> Files.exists(site.root()) && Files.exists(site.folder()));
+  }
+
+  /// Locks the log. The caller closes the writer in the same thread.
+  ///
+  /// @return null if it is locked and `wait` is false
+  /// @throws BusyException if it stays locked
+  @Nullable LogWriter lock(boolean wait) throws IOException {
+    if (!(wait ? awaitTurn() : writers.tryLock())) {
+      return lockedElsewhere(wait);
+    }
+    LogWriter writer = null;
+    try {
+      writer = LogWriter.tryOpen(this, locks);
+      for (long i = LOCK_WAIT.dividedBy(LOCK_POLL); writer == null && wait && i > 0; i--) {
+        config.pause().pause(LOCK_POLL);
+        writer = LogWriter.tryOpen(this, locks);
+      }
+      return writer == null ? lockedElsewhere(wait) : writer;
+    } finally {
+      if (writer == null) {
+        writers.unlock();
+      }
+    }
+  }
+
+  /// Waits for as long as the writers ahead make progress. Ignores interrupts, because a cancelled
+  /// operation still needs transactions to roll back.
+  private boolean awaitTurn() {
+    boolean interrupted = false;
+    try {
+      while (true) {
+        CommitLine before = acknowledged;
+        try {
+          if (writers.tryLock(LOCK_WAIT.toMillis(), TimeUnit.MILLISECONDS)) {
+            return true;
+          }
+          if (before.equals(acknowledged)) {
+            return false;
+          }
+        } catch (InterruptedException _) {
+          interrupted = true;
         }
       }
-      held = lock;
-      if (news && seen) {
-        throw RetryTransactionException.alone(pool);
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
       }
     }
-    seen = true;
-    return tables;
   }
 
-  /// As [#change], where nothing hinders that, such as a read-only mount: the change itself tells.
-  Tables readToChange(boolean wait) throws IOException {
-    if (place.refusal() == null && held == null && !seen) {
-      try {
-        return change(wait);
-      } catch (IOException | VarveException _) {
-        // As above.
-      }
+  private @Nullable LogWriter lockedElsewhere(boolean waited) {
+    if (!waited) {
+      return null;
     }
-    return read();
+    throw new BusyException(
+        ProblemCode.BUSY,
+        "another process has locked the metadata log of pool '" + site.row().name() + "'",
+        "Stop the Varve process that hangs, or check the pool's storage, then try again.");
   }
 
-  /// Writes down what was changed.
-  void commit() throws IOException {
-    if (tables.changes.none()) {
+  void writerClosed() {
+    writers.unlock();
+  }
+
+  /// Writes a complete log under the log's name, atomically and durably.
+  LogState write(Fence fence, Tables tables, int version, long number) throws IOException {
+    LogFormat.Encoded encoded = format.whole(tables, version, number);
+    if (!site.virtual()) {
+      AtomicFile.createFolder(LayerFiles.folderOf(path));
+    }
+    fence.write(path, encoded.bytes());
+    int length = encoded.bytes().length;
+    // Without a file key the next read starts over: another writer may have replaced it already.
+    return committed(new LogState(tables, version, null, length, length, encoded.commit()));
+  }
+
+  /// Reads the whole log. Returns what is wrong with it, or null.
+  @Nullable VarveException damage() throws IOException {
+    try {
+      format.decode(null, fetch(null), _ -> {});
+      return null;
+    } catch (NoLogYet _) {
+      return null;
+    } catch (DamagedLogException | NoSuchFileException e) {
+      return unreadable(e);
+    }
+  }
+
+  /// Replaces a damaged or missing log with what can be recovered, and sets the old file aside. The
+  /// caller holds the pool's lock, and then corrects the rows from the layers.
+  void renew(Fence poolFence) throws IOException {
+    if (!Files.isRegularFile(path)) {
+      renew(poolFence, lastKnown(null));
       return;
     }
-    tables.deleteOrphans();
-    boolean done = false;
-    try {
-      place.own().append(tables);
-      readAt = System.nanoTime();
-      done = true;
-    } finally {
-      if (!done) {
-        forget();
+    // A process that has read past the damage could still append.
+    try (LogWriter writer = Objects.requireNonNull(lock(true))) {
+      LogState known = lastKnown(null);
+      try {
+        known = format.salvage(known, LogFile.read(path, null));
+      } catch (DamagedLogException _) {
+        // Too long to be a log. It is set aside like any other.
       }
+      renew(writer.fence(), known);
     }
   }
 
-  /// What the transaction has changed goes to a program's own catalog too.
-  void copyTo(CatalogMirror home) {
-    if (site().virtual()) {
-      home.bring(place.site().row().id(), tables);
+  private void renew(Fence fence, LogState known) throws IOException {
+    Tables tables = known.tables().fork();
+    // The files decide about operations that were in progress.
+    List.copyOf(tables.intents.all()).forEach(intent -> tables.intents.unload(intent.id()));
+    List.copyOf(tables.jobs.all()).forEach(job -> tables.jobs.unload(job.id()));
+    if (site.virtual() && Files.exists(path)) {
+      new SetAside(site).take(path);
+    }
+    create(fence, tables, Math.max(known.last().number(), acknowledged.number()) + 1);
+  }
+
+  /// Writes a first log, in the format that the pool's users expect.
+  void create(Fence fence, Tables tables, long number) throws IOException {
+    if (site.virtual() && tables.pools.get(site.row().id()) == null) {
+      tables.pools.load(site.row().withVersion(1));
+    }
+    boolean current = !site.virtual() || PoolFile.read(site.root()).isCurrent();
+    write(fence, tables, current ? LogFormat.CURRENT : LogFormat.LEGACY, number);
+  }
+
+  /// Updates the home's copy, unless it is already as new as what this engine has seen.
+  void updateCache() {
+    LogState known = peek();
+    if (known == null
+        || (cache.lastCommit().number() >= known.last().number() && acknowledged.number() > 0)) {
+      return;
+    }
+    try {
+      cache.store(onPool(() -> LogCache.Content.of(path, known)));
+    } catch (IOException | BusyException _) {
+      // The copy is only a fallback. The next command that reaches the pool updates it.
     }
   }
 
-  /// Another book of the transaction failed: what this one has in its file is open.
-  void forget() {
-    readAt = 0;
-    if (place.file() != null) {
-      place.file().forget();
-    }
-  }
-
-  void undo() {
-    tables.undo();
-    seen = false;
-  }
-
-  /// The transaction is over.
-  void end() {
-    tables.keep();
-    seen = false;
-    PoolLocks.Held lock = held;
-    held = null;
-    if (lock != null) {
+  /// Explains a failure to open or read the log for a change.
+  RuntimeException explain(IOException e) {
+    if (e instanceof NoSuchFileException || e instanceof DamagedLogException) {
       Problems.guard(() -> {
-        lock.close();
+        site.requirePresent();
         return true;
       });
+      return unreadable(e);
     }
+    return new UncheckedIOException(e);
+  }
+
+  private VarveException unreadable(IOException e) {
+    String name = site.row().name();
+    if (!(e instanceof NoSuchFileException || e instanceof DamagedLogException)) {
+      VarveException why = Problems.of(e);
+      return new StoreException(
+          why.code(),
+          "the metadata log of pool '%s' cannot be read: %s".formatted(name, why.reason()),
+          why.cure(),
+          e);
+    }
+    return new DamagedException(
+        ProblemCode.CATALOG,
+        "the metadata log of pool '%s' is %s: %s"
+            .formatted(
+                name, e instanceof NoSuchFileException ? "missing" : "damaged", e.getMessage()),
+        "Rebuild it from the pool's files: varve pool rescan " + name + ".",
+        e);
   }
 }

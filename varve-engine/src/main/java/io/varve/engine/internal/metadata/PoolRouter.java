@@ -1,181 +1,75 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.pool.PoolSite;
-import java.io.IOException;
-import java.io.UncheckedIOException;
+import io.varve.engine.model.PoolKind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Where the rows of each pool are, within one transaction: in its books, or at home.
+/// Finds where the rows of each pool are, during one attempt at a [Transaction].
+///
+/// A virtual pool's rows are in its log. An external pool's built-in rows are in the catalog, and
+/// its feature rows in a log in the home.
 final class PoolRouter {
   private static final Tables NOTHING = new Tables();
 
-  private final MetadataLogs books;
+  private final Transaction transaction;
+  private final OpenLogs logs;
   private final List<PoolRow> pools;
-  private final @Nullable CatalogTx home;
-  private final boolean changes;
 
-  /// @param pools of the home's list
-  /// @param home null where none of its rows may be needed
-  /// @param changes the transaction is going to change rows
-  PoolRouter(MetadataLogs books, List<PoolRow> pools, @Nullable CatalogTx home, boolean changes) {
-    this.books = books;
+  /// True once the work has listed the pools. It then locks only those that it changes.
+  private boolean scanning;
+
+  PoolRouter(Transaction transaction, OpenLogs logs, List<PoolRow> pools) {
+    this.transaction = transaction;
+    this.logs = logs;
     this.pools = new ArrayList<>(pools);
-    this.home = home;
-    this.changes = changes;
+  }
+
+  private static boolean isVirtual(PoolRow pool) {
+    return pool.kind() == PoolKind.VIRTUAL;
   }
 
   List<PoolRow> all() {
-    return List.copyOf(pools);
+    scanning = true;
+    return pools.stream().map(this::withSettings).toList();
   }
 
-  Optional<PoolRow> find(UUID id) {
-    for (PoolRow pool : pools) {
-      if (pool.id().equals(id)) {
-        return Optional.of(pool);
-      }
-    }
-    return Optional.empty();
+  List<PoolRow> external() {
+    return pools.stream().filter(pool -> !isVirtual(pool)).toList();
   }
 
-  private CatalogTx home() {
-    if (home == null) {
-      throw RetryTransactionException.withHome();
-    }
-    return home;
+  Optional<PoolRow> named(String name) {
+    return pools.stream()
+        .filter(pool -> pool.name().equals(name))
+        .findFirst()
+        .map(this::withSettings);
   }
 
-  /// Null for a pool whose rows are at home.
-  private @Nullable PoolLog book(PoolRow pool) {
-    try {
-      return books.of(pool, home);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+  Optional<PoolRow> withId(UUID id) {
+    return find(id).map(this::withSettings);
   }
 
-  /// Of a pool that cannot be read now, what was last known.
-  private Tables read(PoolLog book, boolean toChange) {
-    try {
-      return toChange ? book.readToChange(books.mayWaitFor(book)) : book.read();
-    } catch (IOException e) {
-      return books.away(book, e).readCopy();
-    }
+  private Optional<PoolRow> find(UUID id) {
+    return pools.stream().filter(pool -> pool.id().equals(id)).findFirst();
   }
 
-  private Tables change(PoolLog book) {
-    try {
-      return book.change(books.mayWaitFor(book));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+  private PoolRow require(UUID id) {
+    return find(id)
+        .orElseThrow(() -> new CatalogConflictException("pool " + id + " no longer exists"));
   }
 
-  /// The log that stores a pool's feature rows; for external storage it is in the home.
-  private @Nullable PoolLog log(PoolRow pool) {
-    try {
-      return new PoolSite(pool).virtual() ? book(pool) : books.homeLog(pool);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  Tables readLog(UUID pool) {
-    return find(pool).map(this::log).map(log -> read(log, changes)).orElse(NOTHING);
-  }
-
-  Tables changeLog(UUID pool) {
-    return change(
-        find(pool)
-            .map(this::log)
-            .orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists")));
-  }
-
-  CatalogTx read(UUID pool) {
-    PoolRow row = find(pool).orElse(null);
-    if (row == null) {
-      return NOTHING;
-    }
-    PoolLog book = book(row);
-    return book == null ? home() : read(book, changes);
-  }
-
-  /// @throws CatalogConflictException if there is no such pool any more
-  CatalogTx change(UUID pool) {
-    PoolRow row =
-        find(pool)
-            .orElseThrow(() -> new CatalogConflictException("pool " + pool + " no longer exists"));
-    PoolLog book = book(row);
-    return book == null ? home() : change(book);
-  }
-
-  /// The books that [#everywhere] begins with, where most searches end. No rows if there are none.
-  CatalogTx lastUsed() {
-    PoolRow last = null;
-    for (PoolRow pool : pools) {
-      if (last == null || books.lastUse(pool.id()) > books.lastUse(last.id())) {
-        last = pool;
-      }
-    }
-    PoolLog book = last == null ? null : book(last);
-    return book == null ? NOTHING : read(book, false);
-  }
-
-  /// All places that have rows, one after another as they are asked for.
-  Iterable<CatalogTx> everywhere() {
-    return () -> Stream.concat(booksByUse().map(book -> read(book, false)), homes()).iterator();
-  }
-
-  private Stream<PoolLog> booksByUse() {
-    List<PoolRow> order = new ArrayList<>(pools);
-    order.sort((a, b) -> Long.compare(books.lastUse(b.id()), books.lastUse(a.id())));
-    return order.stream().map(this::book).flatMap(Stream::ofNullable);
-  }
-
-  private Stream<CatalogTx> homes() {
-    return Stream.of(true).filter(_ -> anyAtHome()).map(_ -> home());
-  }
-
-  private boolean anyAtHome() {
-    return pools.stream().anyMatch(pool -> book(pool) == null);
-  }
-
-  /// True if this place is the one for the rows of a pool. A home may have copies of others.
-  boolean has(CatalogTx place, UUID pool) {
-    PoolRow row = find(pool).orElse(null);
-    if (row == null) {
-      return false;
-    }
-    PoolLog book = book(row);
-    return book == null ? place == home : read(book, false) == place;
-  }
-
-  /// The place of a row that is found by its id alone; the home's where no books have it.
-  Optional<CatalogTx> readWhere(Predicate<Tables> condition) {
-    return where(condition).<CatalogTx>map(book -> read(book, false)).or(() -> homes().findFirst());
-  }
-
-  Optional<CatalogTx> changeWhere(Predicate<Tables> condition) {
-    return where(condition).<CatalogTx>map(this::change).or(() -> homes().findFirst());
-  }
-
-  private Optional<PoolLog> where(Predicate<Tables> condition) {
-    return booksByUse().filter(book -> condition.test(read(book, false))).findFirst();
-  }
-
-  /// A pool as its books have it, under the name and at the place that the home has.
-  PoolRow whole(PoolRow row) {
-    PoolLog book = book(row);
-    PoolRow own = book == null ? null : read(book, changes).pools.get(row.id());
+  /// The name and path come from the catalog, the settings from the pool's log.
+  private PoolRow withSettings(PoolRow row) {
+    PoolRow own = isVirtual(row) ? log(row).pools.get(row.id()) : null;
     return own == null
         ? row
         : new PoolRow(
@@ -189,34 +83,140 @@ final class PoolRouter {
             own.version());
   }
 
-  void insert(PoolRow pool) {
-    home().insert(pool);
-    pools.add(pool.withVersion(1));
-    if (new PoolSite(pool).virtual()) {
-      try {
-        books.begin(pool);
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
-    }
+  private Tables log(PoolRow pool) {
+    logs.used(pool);
+    return transaction.read(pool, transaction.expectsChanges() && !scanning);
   }
 
-  /// Name and place are the home's; all else is in the books.
+  CatalogTx read(UUID pool) {
+    return find(pool).map(row -> isVirtual(row) ? log(row) : transaction.catalog()).orElse(NOTHING);
+  }
+
+  /// @throws CatalogConflictException if the pool no longer exists
+  CatalogTx change(UUID pool) {
+    PoolRow row = require(pool);
+    return isVirtual(row) ? transaction.change(row) : transaction.catalog();
+  }
+
+  boolean isCatalog(CatalogTx rows) {
+    return transaction.isCatalog(rows);
+  }
+
+  boolean awaitsMigration(UUID pool) {
+    return transaction.awaitsMigration(require(pool));
+  }
+
+  Tables readFeatureRows(UUID pool) {
+    PoolRow row = find(pool).orElse(null);
+    if (row == null) {
+      return NOTHING;
+    }
+    Tables tables = log(row);
+    transaction.warnIfUnmigrated(row);
+    return tables;
+  }
+
+  Tables changeFeatureRows(UUID pool) {
+    return transaction.change(require(pool));
+  }
+
+  @Nullable VarveException unavailable(UUID pool) {
+    return find(pool).map(transaction::unavailable).orElse(null);
+  }
+
+  /// The rows that a query finds in all pools, unsorted.
+  <R> List<R> collect(Function<CatalogTx, List<R>> query, Function<R, UUID> poolOf) {
+    List<R> rows = new ArrayList<>();
+    pools.stream()
+        .filter(PoolRouter::isVirtual)
+        .forEach(pool -> rows.addAll(query.apply(transaction.read(pool, false))));
+    rows.addAll(inCatalog(query, poolOf));
+    return rows;
+  }
+
+  /// The catalog may also contain copies of virtual pools' rows, and hidden pools.
+  private <R> List<R> inCatalog(Function<CatalogTx, List<R>> query, Function<R, UUID> poolOf) {
+    List<UUID> ids = external().stream().map(PoolRow::id).toList();
+    return ids.isEmpty()
+        ? List.of()
+        : query.apply(transaction.catalog()).stream()
+            .filter(row -> ids.contains(poolOf.apply(row)))
+            .toList();
+  }
+
+  /// The result of a query by id, which only one pool can answer. Other pools are not touched if
+  /// this engine has seen the id before.
+  ///
+  /// @param contains whether a log knows the id
+  <R> List<R> search(
+      Predicate<Tables> contains, Function<CatalogTx, List<R>> query, Function<R, UUID> poolOf) {
+    PoolRow pool = locateInMemory(contains);
+    if (pool == null) {
+      List<R> rows = inCatalog(query, poolOf);
+      if (!rows.isEmpty()) {
+        return rows;
+      }
+      pool = locateByReading(contains);
+    }
+    return pool == null ? List.of() : query.apply(transaction.read(pool, false));
+  }
+
+  /// The rows that contain an id: a log, otherwise the catalog if any pool is external.
+  Optional<CatalogTx> where(Predicate<Tables> contains, boolean change) {
+    PoolRow pool = locateInMemory(contains);
+    pool = pool == null ? locateByReading(contains) : pool;
+    if (pool == null) {
+      return external().isEmpty() ? Optional.empty() : Optional.of(transaction.catalog());
+    }
+    return Optional.of(change ? transaction.change(pool) : transaction.read(pool, false));
+  }
+
+  private @Nullable PoolRow locateInMemory(Predicate<Tables> contains) {
+    for (PoolRow pool : logs.byRecentUse(pools)) {
+      Tables known = transaction.peek(pool);
+      if (known != null && contains.test(known) && contains.test(log(pool))) {
+        return pool;
+      }
+    }
+    return null;
+  }
+
+  private @Nullable PoolRow locateByReading(Predicate<Tables> contains) {
+    for (PoolRow pool : logs.byRecentUse(pools)) {
+      if (contains.test(transaction.read(pool, false))) {
+        return pool;
+      }
+    }
+    return null;
+  }
+
+  void insert(PoolRow pool) {
+    transaction.catalog().insert(pool);
+    pools.add(pool.withVersion(1));
+    transaction.addedOrMoved(pool.id());
+    logs.begin(pool);
+  }
+
   void update(PoolRow pool) {
     PoolRow listed = find(pool.id()).orElse(pool);
     boolean moved = !listed.path().equals(pool.path()) || !listed.name().equals(pool.name());
-    if (!moved || !new PoolSite(pool).virtual()) {
+    if (!moved || !isVirtual(pool)) {
       change(pool.id()).update(pool);
       return;
     }
-    home().update(pool.withVersion(home().pool(pool.id()).orElse(pool).version()));
+    CatalogTx catalog = transaction.catalog();
+    catalog.update(pool.withVersion(catalog.pool(pool.id()).orElse(pool).version()));
     pools.replaceAll(each -> each.id().equals(pool.id()) ? pool : each);
-    books.moved(pool.id());
+    transaction.addedOrMoved(pool.id());
   }
 
   void delete(UUID id) {
-    home().deletePool(id);
-    pools.removeIf(pool -> pool.id().equals(id));
-    books.forget(id);
+    CatalogTx catalog = transaction.catalog();
+    find(id)
+        .ifPresent(pool -> {
+          catalog.deletePool(id);
+          pools.remove(pool);
+          transaction.afterCommit(() -> logs.forget(pool));
+        });
   }
 }

@@ -1,77 +1,78 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.metadata.Tables.IoRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.OwnIntents;
-import io.varve.engine.internal.pool.PoolFile;
-import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.JobState;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 
-/// Gives a pool of version 1 books of its own: all that the catalog of this home has of it.
-///
-/// From then on the pool is of version 2, which programs that look for its rows in their own
-/// catalogs refuse to open. Cut short before that, it begins anew.
+/// Moves the rows of a format 1 pool from its users' catalogs into its log. The first home to
+/// migrate creates the log, and each later one adds the disks that only it knows.
 final class PoolV1Migration {
+  private final Context context;
+  private final PoolLog log;
   private final PoolSite site;
-  private final CatalogTx home;
-  private final PoolLocks locks;
+  private final Catalog catalog;
   private final OwnIntents own;
 
-  /// @param own where the home has what its verbs do beyond a pool
-  PoolV1Migration(PoolSite site, CatalogTx home, PoolLocks locks, OwnIntents own) {
-    this.site = site;
-    this.home = home;
-    this.locks = locks;
-    this.own = own;
+  PoolV1Migration(Context context, PoolLog log) {
+    this.context = context;
+    this.log = log;
+    this.site = log.site();
+    this.catalog = context.config().catalog();
+    this.own = new OwnIntents(context.config().home());
   }
 
-  /// Returns false, having changed nothing, while a verb is at work in the pool, or where it can
-  /// only be read.
-  boolean run() throws IOException {
-    try (PoolLocks.Held held = locks.tryWholePool(site)) {
-      if (held == null) {
-        return false;
-      }
-      if (PoolFile.read(site.root()).hasBooks()) {
-        return true;
-      }
-      Tables rows = rows();
-      for (IntentRow intent : rows.intents.all()) {
-        own.note(intent.id(), intent.args());
-      }
-      new LogFile(site.root().resolve(LogFile.NAME), site.row().id()).writeWhole(rows);
-      PoolFile old = PoolFile.read(site.root());
-      old.withBooks(true).write(site.root());
-      return true;
-    } catch (AccessDeniedException _) {
-      return false;
+  /// Replaces the log of an interrupted attempt, because an older program may have continued since.
+  void createLog(Fence fence) throws IOException {
+    Tables rows = catalog.inTransaction(tx -> rows(tx, site.row()));
+    for (IntentRow intent : rows.intents.all()) {
+      own.note(intent.id(), intent.args());
     }
+    log.write(fence, rows, LogFormat.LEGACY, 1);
   }
 
-  /// Adds the disks that only this home knows, and whose files are there.
-  ///
-  /// @param forget the home is to have no rows of the pool any more
-  void join(PoolLog book, boolean forget) throws IOException {
-    Tables known;
-    try {
-      known = book.change(true);
-    } catch (AccessDeniedException _) {
+  /// Adds the disks that only this home's catalog lists and whose files exist.
+  void join() throws IOException {
+    // Once the home has a copy of the log, the catalog's rows are only a mirror, of any age.
+    if (catalog.takesCopies() && log.cache().exists()) {
       return;
     }
-    Tables rows = rows();
+    Tables rows = catalog.inTransaction(tx -> rows(tx, site.row()));
+    if (rows.layers.isEmpty()) {
+      return;
+    }
+    try (LogWriter writer = Objects.requireNonNull(log.lock(true))) {
+      LogState base = writer.read();
+      Tables known = base.tables().fork();
+      add(rows, known);
+      writer.commit(base, known);
+    }
+    if (!catalog.takesCopies()) {
+      catalog.inTransaction(tx -> {
+        PoolRow listed = tx.pool(site.row().id()).orElse(site.row());
+        tx.deletePool(listed.id());
+        tx.insert(listed);
+        return true;
+      });
+    }
+  }
+
+  private void add(Tables rows, Tables known) throws IOException {
     Set<UUID> families = new HashSet<>();
     for (DiskRow disk : rows.disks()) {
       LayerRow active = rows.layers.get(disk.activeLayer());
@@ -100,11 +101,6 @@ final class PoolV1Migration {
         known.insert(intent);
       }
     }
-    if (forget) {
-      PoolRow listed = home.pool(site.row().id()).orElse(site.row());
-      home.deletePool(listed.id());
-      home.insert(listed);
-    }
   }
 
   private static String freeName(Tables known, DiskRow disk) {
@@ -115,26 +111,26 @@ final class PoolV1Migration {
     return name;
   }
 
-  private Tables rows() {
-    UUID pool = site.row().id();
+  /// The rows that a catalog has of a pool.
+  static Tables rows(CatalogTx catalog, PoolRow listed) {
+    UUID pool = listed.id();
     Tables rows = new Tables();
-    PoolRow own = home.pool(pool).orElse(site.row());
-    rows.pools.take(own.withVersion(1));
-    home.members(pool).forEach(rows.members::take);
-    home.layersOfPool(pool).forEach(rows.layers::take);
-    for (DiskRow disk : home.disksOfPool(pool)) {
-      rows.disks.take(disk);
-      rows.io.take(new IoRow(disk.id(), home.diskIo(disk.id())));
-      for (SnapshotRow snapshot : home.snapshots(disk.id())) {
-        rows.snapshots.take(snapshot);
-        home.hold(snapshot.id()).ifPresent(rows.holds::take);
+    rows.pools.load(catalog.pool(pool).orElse(listed).withVersion(1));
+    catalog.members(pool).forEach(rows.members::load);
+    catalog.layersOfPool(pool).forEach(rows.layers::load);
+    for (DiskRow disk : catalog.disksOfPool(pool)) {
+      rows.disks.load(disk);
+      rows.io.load(new Tables.IoRow(disk.id(), catalog.diskIo(disk.id())));
+      for (SnapshotRow snapshot : catalog.snapshots(disk.id())) {
+        rows.snapshots.load(snapshot);
+        catalog.hold(snapshot.id()).ifPresent(rows.holds::load);
       }
     }
-    home.deletedSnapshots(pool).forEach(rows.deleted::take);
-    home.intents(pool).forEach(rows.intents::take);
-    home.jobs().stream()
+    catalog.deletedSnapshots(pool).forEach(rows.deleted::load);
+    catalog.intents(pool).forEach(rows.intents::load);
+    catalog.jobs().stream()
         .filter(job -> job.pool().equals(pool) && job.state() != JobState.DONE)
-        .forEach(rows.jobs::take);
+        .forEach(rows.jobs::load);
     return rows;
   }
 }

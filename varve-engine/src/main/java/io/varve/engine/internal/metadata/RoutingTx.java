@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
@@ -17,18 +18,24 @@ import io.varve.engine.internal.row.RawRows;
 import io.varve.engine.model.DiskIo;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
-import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
-/// One transaction over all pools: each row is read and written where its pool has it.
+/// The engine's view of a transaction. Each call goes to the log or catalog that has the pool's
+/// rows.
 final class RoutingTx implements CatalogTx, RawRows {
   private static final Tables NOTHING = new Tables();
 
   private final PoolRouter pools;
+
+  /// Disks and snapshots that were deleted from the catalog, and may own feature rows.
+  private final Set<UUID> deletedInCatalog = new HashSet<>();
 
   RoutingTx(PoolRouter pools) {
     this.pools = pools;
@@ -36,38 +43,38 @@ final class RoutingTx implements CatalogTx, RawRows {
 
   @Override
   public Optional<RawRow> rawRow(UUID pool, String kind, String key) {
-    return pools.readLog(pool).raw.find(new Tables.RawKey(kind, key));
+    return pools.readFeatureRows(pool).raw.find(new Tables.RawKey(kind, key));
   }
 
   @Override
   public List<RawRow> rawRows(UUID pool, String kind) {
-    return pools.readLog(pool).rawByKind.get(kind, Comparator.comparing(RawRow::key));
+    return pools.readFeatureRows(pool).rawByKind.get(kind, Comparator.comparing(RawRow::key));
   }
 
   @Override
   public void putRawRow(UUID pool, RawRow row) {
-    pools.changeLog(pool).raw.put(row);
+    pools.changeFeatureRows(pool).raw.put(row);
   }
 
   @Override
   public boolean deleteRawRow(UUID pool, String kind, String key) {
     return rawRow(pool, kind, key).isPresent()
-        && pools.changeLog(pool).raw.remove(new Tables.RawKey(kind, key));
+        && pools.changeFeatureRows(pool).raw.remove(new Tables.RawKey(kind, key));
   }
 
   @Override
   public List<PoolRow> pools() {
-    return pools.all().stream().map(pools::whole).toList();
+    return pools.all();
   }
 
   @Override
   public Optional<PoolRow> pool(String name) {
-    return pools.all().stream().filter(p -> p.name().equals(name)).findFirst().map(pools::whole);
+    return pools.named(name);
   }
 
   @Override
   public Optional<PoolRow> pool(UUID id) {
-    return pools.find(id).map(pools::whole);
+    return pools.withId(id);
   }
 
   @Override
@@ -100,34 +107,39 @@ final class RoutingTx implements CatalogTx, RawRows {
     return pools.change(member.pool()).removeMember(member);
   }
 
-  /// Rows from wherever some may be, in one order.
   private <R> List<R> everywhere(
-      Function<CatalogTx, List<R>> some, Function<R, UUID> poolOf, Comparator<R> order) {
-    List<R> rows = new ArrayList<>();
-    for (CatalogTx each : pools.everywhere()) {
-      some.apply(each).stream()
-          .filter(row -> pools.has(each, poolOf.apply(row)))
-          .forEach(rows::add);
-    }
-    rows.sort(order);
-    return rows;
+      Function<CatalogTx, List<R>> query, Function<R, UUID> poolOf, Comparator<R> order) {
+    return pools.collect(query, poolOf).stream().sorted(order).toList();
   }
 
-  /// The one row that a search finds, wherever it is.
   private <R> Optional<R> anywhere(
-      Function<CatalogTx, Optional<R>> search, Function<R, UUID> poolOf) {
-    CatalogTx likely = pools.lastUsed();
-    Optional<R> near = search.apply(likely);
-    if (near.isPresent() && pools.has(likely, poolOf.apply(near.get()))) {
-      return near;
-    }
-    for (CatalogTx each : pools.everywhere()) {
-      Optional<R> row = search.apply(each).filter(found -> pools.has(each, poolOf.apply(found)));
-      if (row.isPresent()) {
-        return row;
+      Function<CatalogTx, Optional<R>> query, Function<R, UUID> poolOf) {
+    return pools
+        .search(
+            tables -> query.apply(tables).isPresent(),
+            tx -> query.apply(tx).stream().toList(),
+            poolOf)
+        .stream()
+        .findFirst();
+  }
+
+  @Nullable VarveException unavailable(UUID pool) {
+    return pools.unavailable(pool);
+  }
+
+  /// Does for external pools what [Tables#finish] does within one log.
+  void deleteExternalOrphans() {
+    for (PoolRow pool : deletedInCatalog.isEmpty() ? List.<PoolRow>of() : pools.external()) {
+      Tables features = pools.readFeatureRows(pool.id());
+      Set<UUID> owners = new HashSet<>(deletedInCatalog);
+      owners.removeIf(owner -> features.rawByOwner.first(owner).isEmpty());
+      CatalogTx catalog = pools.read(pool.id());
+      for (DiskRow disk : owners.isEmpty() ? List.<DiskRow>of() : catalog.disksOfPool(pool.id())) {
+        owners.remove(disk.id());
+        catalog.snapshots(disk.id()).forEach(snapshot -> owners.remove(snapshot.id()));
       }
+      owners.forEach(owner -> pools.changeFeatureRows(pool.id()).deleteRowsOwnedBy(owner));
     }
-    return Optional.empty();
   }
 
   @Override
@@ -147,7 +159,8 @@ final class RoutingTx implements CatalogTx, RawRows {
 
   @Override
   public List<DiskRow> disksOfFamily(UUID family) {
-    return everywhere(tx -> tx.disksOfFamily(family), DiskRow::pool, Tables.DISKS);
+    return pools.search(
+        tables -> tables.hasFamily(family), tx -> tx.disksOfFamily(family), DiskRow::pool);
   }
 
   @Override
@@ -183,7 +196,15 @@ final class RoutingTx implements CatalogTx, RawRows {
 
   @Override
   public void deleteDisk(UUID id) {
-    disk(id).ifPresent(disk -> pools.change(disk.pool()).deleteDisk(id));
+    disk(id)
+        .ifPresent(disk -> {
+          CatalogTx rows = pools.change(disk.pool());
+          if (pools.isCatalog(rows)) {
+            deletedInCatalog.add(id);
+            rows.snapshots(id).forEach(snapshot -> deletedInCatalog.add(snapshot.id()));
+          }
+          rows.deleteDisk(id);
+        });
   }
 
   @Override
@@ -193,12 +214,16 @@ final class RoutingTx implements CatalogTx, RawRows {
 
   @Override
   public List<LayerRow> layersOfFamily(UUID family) {
-    return everywhere(tx -> tx.layersOfFamily(family), LayerRow::pool, Tables.LAYERS);
+    return pools.search(
+        tables -> tables.hasFamily(family), tx -> tx.layersOfFamily(family), LayerRow::pool);
   }
 
   @Override
   public List<LayerRow> children(UUID layer) {
-    return everywhere(tx -> tx.children(layer), LayerRow::pool, Tables.LAYERS);
+    return pools.search(
+        tables -> tables.layers.get(layer) != null || !tables.children(layer).isEmpty(),
+        tx -> tx.children(layer),
+        LayerRow::pool);
   }
 
   @Override
@@ -232,7 +257,7 @@ final class RoutingTx implements CatalogTx, RawRows {
     layer(id).ifPresent(layer -> pools.change(layer.pool()).deleteLayer(id));
   }
 
-  /// The rows of the pool that has this disk.
+  /// The rows of the disk's pool.
   private CatalogTx besideDisk(UUID disk) {
     return disk(disk).map(row -> pools.read(row.pool())).orElse(NOTHING);
   }
@@ -271,22 +296,28 @@ final class RoutingTx implements CatalogTx, RawRows {
   }
 
   private Optional<CatalogTx> besideSnapshot(UUID snapshot) {
-    return pools.changeWhere(tables -> tables.snapshots.get(snapshot) != null);
+    return pools.where(tables -> tables.snapshots.get(snapshot) != null, true);
   }
 
   private Optional<CatalogTx> besideLayer(UUID layer) {
-    return pools.changeWhere(tables -> tables.layers.get(layer) != null);
+    return pools.where(tables -> tables.layers.get(layer) != null, true);
   }
 
   @Override
   public void deleteSnapshot(UUID id) {
-    besideSnapshot(id).ifPresent(tx -> tx.deleteSnapshot(id));
+    besideSnapshot(id)
+        .ifPresent(tx -> {
+          if (pools.isCatalog(tx)) {
+            deletedInCatalog.add(id);
+          }
+          tx.deleteSnapshot(id);
+        });
   }
 
   @Override
   public Optional<HoldRow> hold(UUID snapshot) {
     return pools
-        .readWhere(tables -> tables.snapshots.get(snapshot) != null)
+        .where(tables -> tables.snapshots.get(snapshot) != null, false)
         .flatMap(tx -> tx.hold(snapshot));
   }
 
@@ -343,7 +374,7 @@ final class RoutingTx implements CatalogTx, RawRows {
   @Override
   public void deleteIntent(UUID id) {
     pools
-        .changeWhere(tables -> tables.intents.get(id) != null)
+        .where(tables -> tables.intents.get(id) != null, true)
         .ifPresent(tx -> tx.deleteIntent(id));
   }
 
@@ -385,9 +416,11 @@ final class RoutingTx implements CatalogTx, RawRows {
   @Override
   public void addDiskIo(UUID disk, DiskIo more) {
     try {
-      disk(disk).ifPresent(row -> pools.change(row.pool()).addDiskIo(disk, more));
+      disk(disk)
+          .filter(row -> !pools.awaitsMigration(row.pool()))
+          .ifPresent(row -> pools.change(row.pool()).addDiskIo(disk, more));
     } catch (UncheckedIOException e) {
-      // In a pool that can only be read nothing is counted.
+      // A read-only pool counts nothing.
       if (!(e.getCause() instanceof AccessDeniedException)) {
         throw e;
       }

@@ -29,58 +29,40 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Rows as lines of text: the kind of the row, then its fields, with a tab before each. A line that
-/// begins with `-` takes away the row with that id. `\N` stands for no value; a tab, a line end and
-/// a backslash within a value are written `\t`, `\n`, `\r` and `\\`.
+/// Encodes rows as lines: the kind, then the fields, each preceded by a tab. A line that begins
+/// with `-` deletes the row with that id. `docs/format/books.md` lists the fields of each kind.
 ///
-/// | kind | fields |
-/// |---|---|
-/// | `pool` | id, name, kind, profile, time for undelete, depth and dead percent that begin a
-///   compaction, version |
-/// | `member` | pool, role, name; they are its id |
-/// | `layer` | id, pool, family, disk, parent, role, file, created, frozen, version |
-/// | `disk` | id, pool, family, name, size, active layer, compute snapshot beneath, created,
-///   version |
-/// | `snapshot` | id, disk, name, kind, layer, id inside the image, automatic, compute snapshot
-///   beneath, whether that is known, created |
-/// | `hold` | snapshot, holder, reason, since |
-/// | `deleted` | layer, snapshot, name, until |
-/// | `intent` | id, pool, family, verb, arguments, created |
-/// | `job` | id, pool, family, kind, subject, arguments, state, reason, started, ended, bytes in
-///   all, done and freed, bytes a second, window, created, version |
-/// | `io` | disk; of the guest reads, bytes, writes, bytes, discards, flushes; on the host reads,
-///   bytes, writes, bytes, flushes, punches, bytes |
-///
-/// Times are milliseconds, points in time since 1970 UTC.
+/// Any other kind than the built-in ones is a feature row: key, owner, then uninterpreted fields.
 final class RowCodec {
   private static final int ID_LENGTH = 36;
   private static final String LAYER_FILE = ".qcow2";
 
   private final byte[] bytes;
 
-  /// The line that is read, without its end.
+  /// The start of the current line. `end` excludes its line feed.
   private int line;
 
   private int end;
 
-  /// Where the field that was read last begins, and the tab behind it.
+  /// The start of the current field. `at` is the tab after it.
   private int from;
 
   private int at;
   private int field;
 
-  /// The last id in each place. Most rows have the pool, the family and the disk of the row before.
+  /// The previous id in each column. Most rows repeat the pool, family and disk of the row before.
   private final int[] lastAt = new int[8];
 
   private final @Nullable UUID[] last = new @Nullable UUID[8];
 
-  /// A reader of lines.
+  /// Creates a reader.
   RowCodec(byte[] bytes) {
     this.bytes = bytes;
   }
 
-  /// @param row null where it is gone
-  static void write(StringBuilder out, Table<?> table, Object id, @Nullable Object row) {
+  /// @param row null for a deletion
+  static void write(
+      StringBuilder out, Tables tables, Table<?> table, Object id, @Nullable Object row) {
     if (row instanceof RawRow raw) {
       out.append(raw.kind());
       add(out, raw.key(), raw.owner());
@@ -91,6 +73,12 @@ final class RowCodec {
     } else if (row != null) {
       out.append(table.name);
       addRow(out, row);
+      if (!tables.unknown.isEmpty()) {
+        tables
+            .unknown
+            .find(new Tables.RowId(table.name, id))
+            .ifPresent(more -> out.append(more.text()));
+      }
     } else {
       out.append('-').append(table.name);
       if (id instanceof MemberRow) {
@@ -170,11 +158,10 @@ final class RowCodec {
     }
   }
 
-  /// Does what a line tells.
+  /// Applies one line.
   ///
-  /// @throws IllegalArgumentException if it is not such a line
-  ///
-  /// @param end of the line, without what ends it
+  /// @param end excludes the line feed
+  /// @throws IllegalArgumentException if it is malformed
   void read(int begin, int end, Tables tables) {
     this.line = begin;
     this.end = end;
@@ -182,29 +169,41 @@ final class RowCodec {
     this.field = 0;
     boolean gone = begin < end && bytes[begin] == '-';
     String kind = plain(gone ? begin + 1 : begin, at);
-    if (gone) {
-      Table<?> table = table(kind, tables);
-      table.restore(
-          table == tables.raw
-              ? new Tables.RawKey(kind, text())
-              : table == tables.members ? member() : id(),
-          null);
-      return;
+    Object id = gone ? delete(kind, tables) : load(kind, tables);
+    if (!gone && at < end) {
+      tables.unknown.load(new Tables.UnknownFields(new Tables.RowId(kind, id), plain(at, end)));
+    } else if (!tables.unknown.isEmpty()) {
+      tables.unknown.unload(new Tables.RowId(kind, id));
     }
-    switch (kind) {
-      case "layer" -> tables.layers.take(layer());
-      case "disk" -> tables.disks.take(disk());
-      case "snapshot" -> tables.snapshots.take(snapshot());
-      case "pool" -> tables.pools.take(pool());
-      case "member" -> tables.members.take(member());
-      case "hold" -> tables.holds.take(new HoldRow(id(), text(), text(), number()));
-      case "deleted" -> tables.deleted.take(new DeletedRow(id(), id(), text(), number()));
+  }
+
+  private Object delete(String kind, Tables tables) {
+    Table<?> table = table(kind, tables);
+    Object id;
+    if (table == tables.raw) {
+      id = new Tables.RawKey(kind, text());
+    } else {
+      id = table == tables.members ? member() : id();
+    }
+    table.unload(id);
+    return id;
+  }
+
+  private Object load(String kind, Tables tables) {
+    return switch (kind) {
+      case "layer" -> tables.layers.load(layer());
+      case "disk" -> tables.disks.load(disk());
+      case "snapshot" -> tables.snapshots.load(snapshot());
+      case "pool" -> tables.pools.load(pool());
+      case "member" -> tables.members.load(member());
+      case "hold" -> tables.holds.load(new HoldRow(id(), text(), text(), number()));
+      case "deleted" -> tables.deleted.load(new DeletedRow(id(), id(), text(), number()));
       case "intent" ->
-          tables.intents.take(new IntentRow(id(), id(), id(), text(), text(), number()));
-      case "job" -> tables.jobs.take(job());
-      case "io" -> tables.io.take(io());
-      default -> tables.raw.take(raw(kind));
-    }
+          tables.intents.load(new IntentRow(id(), id(), id(), text(), text(), number()));
+      case "job" -> tables.jobs.load(job());
+      case "io" -> tables.io.load(io());
+      default -> tables.raw.load(raw(kind));
+    };
   }
 
   private RawRow raw(String kind) {
@@ -249,7 +248,8 @@ final class RowCodec {
     return new MemberRow(pool, text(), role);
   }
 
-  /// The name of a layer's file is its id, so that the books of a stranger name no other file.
+  /// A layer's file must be named after its id, so that an untrusted log cannot refer to other
+  /// files.
   private LayerRow layer() {
     int id = at + 1;
     return new LayerRow(
@@ -265,7 +265,7 @@ final class RowCodec {
         number());
   }
 
-  /// @param id where the id of its layer stands
+  /// @param id the position of the layer's id
   private String file(int id) {
     String file = text();
     if (at - from != ID_LENGTH + LAYER_FILE.length()
@@ -325,7 +325,7 @@ final class RowCodec {
     return new String(bytes, begin, behind - begin, StandardCharsets.UTF_8);
   }
 
-  /// Goes to the next field. False if it stands for no value.
+  /// Advances to the next field. Returns false if it is null.
   private boolean next() {
     if (at >= end) {
       throw new IllegalArgumentException("a field is missing: " + plain(line, end));

@@ -23,21 +23,32 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// A catalog in memory: the rows of one pool's books, or of a
-/// [io.varve.engine.catalog.MemoryCatalog]. Its user ends each transaction with [Changes#keep] or
-/// [Changes#undo].
+/// Rows in memory: those of one log, or of a [io.varve.engine.catalog.MemoryCatalog].
+///
+/// A transaction changes a [#fork], and rolls back by discarding it. Tables that have been forked
+/// or shared with other threads never change again.
 public final class Tables implements CatalogTx {
-  /// What was read and written through Varve.
+  /// A disk's I/O counters.
   record IoRow(UUID disk, DiskIo io) {}
 
   /// Identifies a feature row.
-  record RawKey(String kind, String key) {}
+  record RawKey(String kind, String key) {
+    static RawKey of(RawRow row) {
+      return new RawKey(row.kind(), row.key());
+    }
+  }
+
+  /// Identifies a built-in row.
+  record RowId(String kind, Object id) {}
+
+  /// Fields that a later version has appended to a built-in row, still encoded.
+  record UnknownFields(RowId row, String text) {}
 
   private record Named(UUID owner, String name) {}
 
-  private record Home(UUID pool, UUID family) {}
+  private record FamilyKey(UUID pool, UUID family) {}
 
-  /// As the texts of the ids, without making them.
+  /// Orders ids like their strings, without building those.
   private static final Comparator<UUID> IDS =
       (a, b) -> {
         int high = Long.compareUnsigned(a.getMostSignificantBits(), b.getMostSignificantBits());
@@ -73,8 +84,10 @@ public final class Tables implements CatalogTx {
   final Table<IntentRow> intents = new Table<>("intent", IntentRow.class, IntentRow::id, changes);
   final Table<JobRow> jobs = new Table<>("job", JobRow.class, JobRow::id, changes);
   final Table<IoRow> io = new Table<>("io", IoRow.class, IoRow::disk, changes);
-  final Table<RawRow> raw =
-      new Table<>("row", RawRow.class, r -> new RawKey(r.kind(), r.key()), changes);
+  final Table<RawRow> raw = new Table<>("row", RawRow.class, RawKey::of, changes);
+  final Table<UnknownFields> unknown =
+      new Table<>("unknown", UnknownFields.class, UnknownFields::row, changes);
+
   final Table<RawRow>.Index rawByKind = raw.index(RawRow::kind);
   final Table<RawRow>.Index rawByOwner = raw.index(RawRow::owner);
 
@@ -89,64 +102,62 @@ public final class Tables implements CatalogTx {
       snapshots.index(s -> new Named(s.disk(), s.name()));
   private final Table<SnapshotRow>.Index snapshotsByLayer =
       snapshots.index(s -> s.kind() == SnapshotKind.STORAGE ? s.layer() : null);
+  private final Table<DeletedRow>.Index deletedBySnapshot = deleted.index(DeletedRow::snapshot);
   private final Table<IntentRow>.Index intentsByFamily =
-      intents.index(i -> new Home(i.pool(), i.family()));
-  private final Table<JobRow>.Index jobsByFamily = jobs.index(j -> new Home(j.pool(), j.family()));
+      intents.index(i -> new FamilyKey(i.pool(), i.family()));
+  private final Table<JobRow>.Index jobsByFamily =
+      jobs.index(j -> new FamilyKey(j.pool(), j.family()));
 
-  /// In the order in which they can be filled: no row comes before the one that it belongs to.
+  /// The tables that the log stores. A row follows the rows that it refers to.
   List<Table<?>> all() {
     return List.of(
         pools, members, layers, disks, snapshots, holds, deleted, intents, jobs, io, raw);
   }
 
-  void clear() {
-    all().forEach(Table::clear);
+  /// Returns a copy that can be changed independently, in constant time.
+  public Tables fork() {
+    Tables fork = new Tables();
+    List<Table<?>> from = all();
+    List<Table<?>> to = fork.all();
+    for (int i = 0; i < from.size(); i++) {
+      to.get(i).forkFrom(from.get(i));
+    }
+    fork.unknown.forkFrom(unknown);
+    return fork;
   }
 
-  /// Has the rows of others, which are not used any more.
-  void takeAll(Tables other) {
-    pools.takeAll(other.pools);
-    members.takeAll(other.members);
-    layers.takeAll(other.layers);
-    disks.takeAll(other.disks);
-    snapshots.takeAll(other.snapshots);
-    holds.takeAll(other.holds);
-    deleted.takeAll(other.deleted);
-    intents.takeAll(other.intents);
-    jobs.takeAll(other.jobs);
-    io.takeAll(other.io);
-    raw.takeAll(other.raw);
-  }
-
-  /// Deletes the feature rows of the disks and snapshots that this transaction has removed.
-  void deleteOrphans() {
-    List<UUID> owners = new java.util.ArrayList<>();
-    changes.forEachPrevious(row -> {
-      switch (row) {
-        case DiskRow disk -> owners.add(disk.id());
-        case SnapshotRow snapshot -> owners.add(snapshot.id());
-        case DeletedRow trashed -> owners.add(trashed.snapshot());
-        default -> {}
-      }
-    });
-    for (UUID owner : owners) {
-      if (disks.get(owner) == null
-          && snapshots.get(owner) == null
-          && deleted.all().stream().noneMatch(row -> row.snapshot().equals(owner))) {
-        List.copyOf(rawByOwner.get(owner))
-            .forEach(row -> raw.remove(new RawKey(row.kind(), row.key())));
+  /// Deletes what belonged to the rows that this transaction has deleted, and returns all its
+  /// changes. A row that was deleted and inserted again, as by a rescan, loses nothing.
+  List<Changes.Change> finish() {
+    for (Changes.Change change : changes.list()) {
+      if (change.after() == null) {
+        if (!unknown.isEmpty()) {
+          unknown.unload(new RowId(change.table().name, change.id()));
+        }
+        UUID owner =
+            switch (change.before()) {
+              case DiskRow disk -> disk.id();
+              case SnapshotRow snapshot -> snapshot.id();
+              case DeletedRow recoverable -> recoverable.snapshot();
+              case null, default -> null;
+            };
+        if (owner != null
+            && !raw.isEmpty()
+            && snapshots.get(owner) == null
+            && deletedBySnapshot.first(owner).isEmpty()) {
+          deleteRowsOwnedBy(owner);
+        }
       }
     }
+    return changes.list();
   }
 
-  /// What the transaction has done holds.
-  public void keep() {
-    changes.keep();
+  void deleteRowsOwnedBy(UUID owner) {
+    List.copyOf(rawByOwner.get(owner)).forEach(row -> raw.remove(RawKey.of(row)));
   }
 
-  /// All is as it was before the transaction.
-  public void undo() {
-    changes.undo();
+  boolean hasFamily(UUID family) {
+    return layersByFamily.first(family).isPresent() || disksByFamily.first(family).isPresent();
   }
 
   @Override
@@ -385,7 +396,7 @@ public final class Tables implements CatalogTx {
 
   @Override
   public List<IntentRow> intents(UUID pool, UUID family) {
-    return intentsByFamily.get(new Home(pool, family), INTENTS);
+    return intentsByFamily.get(new FamilyKey(pool, family), INTENTS);
   }
 
   @Override
@@ -410,7 +421,7 @@ public final class Tables implements CatalogTx {
 
   @Override
   public List<JobRow> jobsOfFamily(UUID pool, UUID family) {
-    return jobsByFamily.get(new Home(pool, family), JOBS);
+    return jobsByFamily.get(new FamilyKey(pool, family), JOBS);
   }
 
   @Override

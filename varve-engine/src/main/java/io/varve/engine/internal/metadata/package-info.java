@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The books of a pool: what it has, and what is under way in it, in a file of its own folder. The
-/// catalog of a home folder has the list of pools, and all that is known of external storage.
+/// The metadata log: each virtual pool records its contents and its operations in progress in a
+/// file in its own directory. The catalog in the home lists the pools and describes external
+/// storage.
 package io.varve.engine.internal.metadata;

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.image.op.Progress;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -37,6 +42,21 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
       throw new UnsupportedOperationException("a view that is limited to pools");
     }
     return new Context(config.withProgress(progress), locks, rows);
+  }
+
+  /// The pools for a listing that goes on to read their files. Warns about each pool whose file
+  /// system hangs, and omits it.
+  public List<PoolRow> respondingPools() {
+    List<PoolRow> responding = new ArrayList<>();
+    for (PoolRow pool : read(CatalogTx::pools)) {
+      try {
+        rows.requireResponding(new PoolSite(pool));
+        responding.add(pool);
+      } catch (IOException | BusyException e) {
+        warn("skipped pool '" + pool.name() + "'", e);
+      }
+    }
+    return responding;
   }
 
   public long now() {

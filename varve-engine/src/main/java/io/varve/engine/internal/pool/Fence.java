@@ -141,6 +141,11 @@ public final class Fence implements AutoCloseable {
     return site;
   }
 
+  /// Returns true if this thread holds any lock in the pool.
+  public static boolean isHeld(PoolSite site) {
+    return HELD.get().stream().anyMatch(fence -> fence.isIn(site));
+  }
+
   private boolean isIn(PoolSite other) {
     return site.row().id().equals(other.row().id()) && site.root().equals(other.root());
   }

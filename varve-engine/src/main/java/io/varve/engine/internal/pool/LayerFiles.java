@@ -3,8 +3,13 @@ package io.varve.engine.internal.pool;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.image.CorruptImageException;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
+import io.varve.image.UnsupportedImageException;
+import io.varve.image.WrongFormatException;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -16,6 +21,7 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -94,6 +100,26 @@ public final class LayerFiles {
   public static Optional<VarveIdentity> identity(Path file) throws IOException {
     try (Qcow2Layer layer = openToLook(file)) {
       return layer.identity();
+    }
+  }
+
+  /// True if the header of a storage snapshot records a hold. False if the file is missing or
+  /// corrupt, so that such a snapshot can still be deleted.
+  public static boolean isHeld(PoolSite site, SnapshotRow snapshot) {
+    if (!site.virtual() || snapshot.kind() != SnapshotKind.STORAGE) {
+      return false;
+    }
+    try {
+      return identity(site.file(PoolSite.fileName(snapshot.layer())))
+          .filter(VarveIdentity::held)
+          .isPresent();
+    } catch (NoSuchFileException
+        | CorruptImageException
+        | WrongFormatException
+        | UnsupportedImageException _) {
+      return false;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

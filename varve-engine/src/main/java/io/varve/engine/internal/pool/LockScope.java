@@ -11,6 +11,7 @@ record LockScope(String name, boolean exclusive) {
   private static final String FAMILY = "family-";
 
   static final LockScope POOL = new LockScope("pool", true);
+  static final LockScope MIGRATION = new LockScope("migration", true);
   static final LockScope LOG = new LockScope("log", true);
 
   static LockScope family(UUID family, boolean exclusive) {

@@ -5,7 +5,13 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.StoreReserve;
+import io.varve.ffi.Fd;
+import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
+import io.varve.image.storage.FileErrors;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -19,15 +25,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// ```json
 /// {
-///   "varve-pool": 2,
+///   "varve-pool": 3,
 ///   "kind": "virtual",
 ///   "id": "0b0e0f6e-…",
 ///   "name": "main"
 /// }
 /// ```
 ///
-/// In version 2 the pool has its own books beside this file. In version 1 they are in the catalogs
-/// of its users, and are taken over at the first use.
+/// Versions 1 and 2 are migrated on first use. A pool in version 1 has no metadata log.
 ///
 /// With `"subclusters": "off"` new layers get no subclusters. `"reserve-percent"` and
 /// `"reserve-bytes"` are the room that copies leave to VMs; programs that do not know them keep the
@@ -45,7 +50,7 @@ public record PoolFile(
   public static final String FILE_NAME = "varve-pool.json";
   private static final String VERSION_KEY = "varve-pool";
   private static final int WITHOUT_BOOKS = 1;
-  private static final int VERSION = 2;
+  private static final int VERSION = 3;
   private static final String KIND = "virtual";
   private static final String SUBCLUSTERS_KEY = "subclusters";
   private static final String OFF = "off";
@@ -69,7 +74,7 @@ public record PoolFile(
     this(id, name, extendedL2, VERSION, null);
   }
 
-  /// For a pool that has its file anew.
+  /// The same pool in the current format, or in format 1.
   public PoolFile withBooks(boolean some) {
     return new PoolFile(id, name, extendedL2, some ? VERSION : WITHOUT_BOOKS, reserve);
   }
@@ -86,18 +91,30 @@ public record PoolFile(
     return version > WITHOUT_BOOKS;
   }
 
+  public boolean isCurrent() {
+    return version == VERSION;
+  }
+
+  /// Creates the file in a directory that is not a pool yet, and so has no locks.
   public void write(Path folder) throws IOException {
+    Path file = folder.resolve(FILE_NAME);
+    AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text());
+  }
+
+  /// Replaces the file of a pool.
+  public void write(Fence fence, Path folder) throws IOException {
+    fence.write(folder.resolve(FILE_NAME), text().getBytes(StandardCharsets.UTF_8));
+  }
+
+  private String text() {
     String more = extendedL2 ? "" : more(SUBCLUSTERS_KEY, OFF);
     if (reserve != null) {
       more += more(PERCENT_KEY, String.valueOf(reserve.percent()));
       more += more(BYTES_KEY, String.valueOf(reserve.mostBytes()));
     }
     // The version as text: a locale may have digits of its own.
-    String text =
-        "{\n  \"%s\": %s,\n  \"kind\": \"%s\",\n  \"id\": \"%s\",\n  \"name\": \"%s\"%s\n}\n"
-            .formatted(VERSION_KEY, String.valueOf(version), KIND, id, name, more);
-    Path file = folder.resolve(FILE_NAME);
-    AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text);
+    return "{\n  \"%s\": %s,\n  \"kind\": \"%s\",\n  \"id\": \"%s\",\n  \"name\": \"%s\"%s\n}\n"
+        .formatted(VERSION_KEY, String.valueOf(version), KIND, id, name, more);
   }
 
   private static String more(String key, String value) {
@@ -125,10 +142,16 @@ public record PoolFile(
   /// @throws DamagedException if it is not such a file
   public static PoolFile read(Path folder) throws IOException {
     Path file = folder.resolve(FILE_NAME);
-    if (Files.size(file) > LONGEST) {
+    ByteBuffer bytes = ByteBuffer.allocate(LONGEST + 1);
+    try (Fd fd = Fd.open(file, 0, OpenFlag.NONBLOCK)) {
+      fd.pread(0, bytes);
+    } catch (SystemCallException e) {
+      throw FileErrors.of(file.toString(), "open", e);
+    }
+    if (!bytes.hasRemaining()) {
       throw damaged(file, "it is too long");
     }
-    String content = Files.readString(file);
+    String content = new String(bytes.array(), 0, bytes.position(), StandardCharsets.UTF_8);
     Known before = known;
     if (before != null && before.text.equals(content) && before.file.equals(file)) {
       return before.content;
@@ -142,7 +165,7 @@ public record PoolFile(
     Map<String, String> fields = parse(file, content);
     String text = fields.get(VERSION_KEY);
     int version = text != null && text.matches("\\p{Nd}+") ? Integer.parseInt(text) : 0;
-    if (version != WITHOUT_BOOKS && version != VERSION) {
+    if (version < WITHOUT_BOOKS || version > VERSION) {
       throw damaged(file, "its version is " + text + ", expected " + VERSION);
     }
     if (!KIND.equals(fields.get("kind"))) {

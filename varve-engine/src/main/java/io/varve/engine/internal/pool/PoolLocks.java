@@ -39,6 +39,11 @@ public final class PoolLocks {
   /// Held for as long as one transaction is written down.
   private static final long BOOKS = (1L << 62) + 1;
 
+  /// Follows all bytes that earlier releases lock.
+  private static final long MIGRATION = (1L << 62) + 2;
+
+  private static final Duration MIGRATION_WAIT = Duration.ofSeconds(10);
+
   private static final Duration BOOKS_STEP = Duration.ofMillis(2);
   private static final int BOOKS_ATTEMPTS = 5000;
 
@@ -220,6 +225,28 @@ public final class PoolLocks {
     return fenced(site, LockScope.LOG, lock(lockFile(site), true, taking), taking);
   }
 
+  /// The right to migrate the pool. It excludes only another migration.
+  public Held migration(PoolSite site) throws IOException {
+    Taking taking = locks -> locks.tryExclusive(MIGRATION, 1);
+    for (long left = MIGRATION_WAIT.dividedBy(STEP); left > 0; left--) {
+      Held held = fenced(site, LockScope.MIGRATION, take(lockFile(site), true, taking), taking);
+      if (held != null) {
+        return held;
+      }
+      Waits.pause(config, STEP);
+    }
+    throw new BusyException(
+        ProblemCode.BUSY,
+        "another process is migrating it",
+        "Wait until it has finished, then try again.");
+  }
+
+  /// Every lock that any release takes in the lock file, or null at once if one is held.
+  public @Nullable Held tryEverything(PoolSite site) throws IOException {
+    Taking taking = locks -> locks.tryExclusive(0, MIGRATION);
+    return fenced(site, LockScope.POOL, take(lockFile(site), true, taking), taking);
+  }
+
   /// The whole pool alone, or null at once where a verb is at work in it.
   public @Nullable Held tryWholePool(PoolSite site) throws IOException {
     return attempt(site, null, true);
@@ -314,6 +341,11 @@ public final class PoolLocks {
     Path file = folder.resolve(LOCK_FILE);
     open(file, false).close();
     Ownership.share(folder, file);
+    WorkFolder.prepare(folder);
+  }
+
+  /// Creates the work folders in a pool of an earlier release.
+  public static void prepareWork(Path folder) throws IOException {
     WorkFolder.prepare(folder);
   }
 

@@ -96,11 +96,6 @@ public record PoolSite(PoolRow row) {
     return virtual() ? OpenGate.confinedTo(List.of(folder())) : OpenGate.closed();
   }
 
-  /// True if the folder of a virtual pool has its own books, under the name of a pool.
-  public boolean hasBooks() {
-    return PoolFile.isIn(root()) && Files.exists(root().resolve(Rows.FILE_NAME));
-  }
-
   /// True if new layers get subclusters where their clusters are large enough.
   public boolean extendedL2() throws IOException {
     return virtual() && PoolFile.read(root()).extendedL2();
@@ -108,19 +103,37 @@ public record PoolSite(PoolRow row) {
 
   /// @throws StoreException if the place is gone or is another pool
   public void requirePresent() throws IOException {
+    if (virtual()) {
+      requirePoolFile();
+    } else {
+      requireRoot();
+    }
+  }
+
+  private void requireRoot() {
     if (!Files.exists(root())) {
       throw gone("its place " + root() + " does not exist");
     }
-    if (!virtual()) {
-      return;
+  }
+
+  /// Reads the pool file of a virtual pool.
+  ///
+  /// @throws StoreException if the directory is gone or is another pool
+  public PoolFile requirePoolFile() throws IOException {
+    PoolFile found;
+    try {
+      found = PoolFile.read(root());
+    } catch (IOException e) {
+      requireRoot();
+      if (!PoolFile.isIn(root())) {
+        throw gone(root() + " holds no " + PoolFile.FILE_NAME);
+      }
+      throw e;
     }
-    if (!PoolFile.isIn(root())) {
-      throw gone(root() + " holds no " + PoolFile.FILE_NAME);
-    }
-    PoolFile found = PoolFile.read(root());
     if (!found.id().equals(row.id())) {
       throw gone(root() + " is another pool, '" + found.name() + "'");
     }
+    return found;
   }
 
   /// @throws StoreException if none of the images is there

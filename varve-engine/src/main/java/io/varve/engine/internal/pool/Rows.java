@@ -4,25 +4,55 @@ package io.varve.engine.internal.pool;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
 import java.io.IOException;
+import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// What is known of all pools: the rows of a virtual pool lie in its own books, those of external
-/// storage in the catalog of the home folder.
+/// The metadata of all pools. A virtual pool's rows are in its log, an external pool's in the home.
+///
+/// If a pool is unavailable or does not respond, reads return its last known rows and changes fail.
 public interface Rows extends Catalog {
-  /// The books of a virtual pool, in its folder.
+  /// The name of a virtual pool's metadata log.
   String FILE_NAME = "varve-books";
 
-  /// As [#inTransaction], for work that is going to change rows: no other program changes them from
-  /// its first look on, so that it runs once.
+  /// Like [#inTransaction], but locks a pool's log when the work first addresses the pool, so that
+  /// the work rarely has to start over.
   <T> T change(Work<T> work);
 
-  /// What is wrong with the books of a virtual pool that is there; null if nothing is.
+  /// Returns a view in which the other pools do not exist. It shares all state with this one, and
+  /// closing it does nothing.
+  Rows restrictedTo(Predicate<String> poolName);
+
+  /// True for a view that may hide pools. Nothing may be pruned because it is absent from one.
+  boolean isRestricted();
+
+  /// Returns why the pool's rows are only the last known ones, or null if they are current.
+  @Nullable VarveException unavailable(PoolSite site);
+
+  /// Waits a few seconds at most.
+  ///
+  /// @throws io.varve.engine.BusyException if the pool's file system hangs
+  void requireResponding(PoolSite site) throws IOException;
+
+  /// True if the pool and this home's files about it were last seen in the current format.
+  boolean isMigrated(PoolSite site);
+
+  /// Completes the pool's migration, or throws what prevents it. Call it before taking a lock.
+  void requireMigrated(PoolSite site);
+
+  /// Reads the whole log of a pool that is present. Returns what is wrong with it, or null.
   @Nullable VarveException damage(PoolSite site) throws IOException;
 
-  /// True unless the pool is one of version 1, whose rows are in the home.
-  boolean hadBooks(PoolSite site);
+  /// Describes acknowledged transactions that the log was found to lack, until [#rescanned].
+  Optional<String> lostTransactions(PoolSite site);
 
-  /// Makes new books of what this home knows of the pool, for a caller who puts them right by the
-  /// pool's files. Called under the lock of the whole pool.
-  void renew(PoolSite site) throws IOException;
+  /// Records that the rows were rebuilt from the pool's files.
+  void rescanned(PoolSite site) throws IOException;
+
+  /// False for a pool in format 1, whose rows are in the catalog.
+  boolean hadLog(PoolSite site);
+
+  /// Replaces a damaged log with the last known rows. The caller holds the pool's lock, and then
+  /// corrects them from the pool's files.
+  void renew(PoolSite site, Fence poolFence) throws IOException;
 }

@@ -62,7 +62,7 @@ final class Units {
 
   static Units resolve(Context context, VmBook book, Vms vms) {
     Units all = new Units(context);
-    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
+    context.respondingPools().stream().map(PoolSite::new).forEach(all::readPool);
     all.readVms(book.catalog());
     if (!all.bySubject.isEmpty()) {
       all.assignVms(vms);

@@ -58,6 +58,9 @@ final class DataImpl implements DiskData {
 
   private Session session(DiskAddress source, boolean writable) {
     Resolver.Found[] disk = new Resolver.Found[1];
+    if (writable) {
+      parts.context().rows().requireMigrated(parts.resolver().disk(source).site());
+    }
     Session session =
         parts
             .verbs()

@@ -54,7 +54,7 @@ final class DeletedDisks {
     List<Deleted> found = new ArrayList<>();
     List<PoolRow> pools =
         pool == null
-            ? parts.context().read(tx -> tx.pools())
+            ? parts.context().respondingPools()
             : List.of(parts.resolver().pool(pool).row());
     for (PoolRow row : pools) {
       found.addAll(parts.context().read(tx -> find(tx, row)));

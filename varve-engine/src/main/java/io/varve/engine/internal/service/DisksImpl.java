@@ -173,7 +173,7 @@ final class DisksImpl implements Disks {
         parts.journal().mark(site);
         rows(site.row()).forEach(disk -> found.add(new Resolver.Found(site, disk)));
       } else {
-        List<PoolRow> pools = parts.context().read(tx -> tx.pools());
+        List<PoolRow> pools = parts.context().respondingPools();
         for (PoolRow row : pools) {
           PoolSite site = new PoolSite(row);
           parts.journal().mark(site);

@@ -75,7 +75,7 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
 
   /// See [Varve#open].
   public static Varve open(EngineConfig config) {
-    return new Engine(Parts.of(MetadataLogs.context(config)), false);
+    return new Engine(Parts.of(MetadataLogs.context(config, MigrationSteps.all())), false);
   }
 
   @Override

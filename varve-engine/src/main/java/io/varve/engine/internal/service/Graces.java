@@ -83,7 +83,7 @@ final class Graces {
   List<DeletedView> list(Resolver.@Nullable Found only) {
     List<DeletedView> views = new ArrayList<>();
     List<PoolRow> pools =
-        only == null ? parts.context().read(tx -> tx.pools()) : List.of(only.site().row());
+        only == null ? parts.context().respondingPools() : List.of(only.site().row());
     for (PoolRow pool : pools) {
       PoolSite site = new PoolSite(pool);
       for (DeletedRow row : parts.context().read(tx -> tx.deletedSnapshots(pool.id()))) {
@@ -149,9 +149,12 @@ final class Graces {
   /// Collects those whose time is over, in a pool or in all, so that jobs can move what others
   /// read. What is in use now waits for the next time.
   void collectDue(@Nullable UUID only, BiConsumer<String, VarveException> failed) {
-    for (PoolRow pool : parts.context().read(tx -> tx.pools())) {
+    for (PoolRow pool :
+        only == null
+            ? parts.context().respondingPools()
+            : parts.context().read(tx -> tx.pool(only)).stream().toList()) {
       PoolSite site = new PoolSite(pool);
-      if ((only == null || only.equals(pool.id())) && Files.exists(site.root())) {
+      if (Files.exists(site.root())) {
         for (UUID family : due(pool.id())) {
           try (PoolLocks.Held _ = parts.context().locks().exclusive(site, family)) {
             parts.journal().recover(site, family);

@@ -51,6 +51,7 @@ import java.util.Locale;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /// The verbs on pools.
 final class PoolsImpl implements Pools {
@@ -246,7 +247,7 @@ final class PoolsImpl implements Pools {
       }
       site.requirePresent();
       StoreReserve own = reserve.equals(StoreReserve.USUAL) ? null : reserve;
-      PoolFile.read(site.root()).withReserve(own).write(site.root());
+      changePoolFile(site, file -> file.withReserve(own));
       return views.view(site.row(), false);
     });
   }
@@ -276,9 +277,18 @@ final class PoolsImpl implements Pools {
                 + "/NAME 10G --extended-l2.");
       }
       site.requirePresent();
-      PoolFile.read(site.root()).withExtendedL2(on).write(site.root());
+      changePoolFile(site, file -> file.withExtendedL2(on));
       return views.view(site.row(), false);
     });
+  }
+
+  private void changePoolFile(PoolSite site, UnaryOperator<PoolFile> change) throws IOException {
+    parts.context().rows().requireMigrated(site);
+    parts
+        .context()
+        .locks()
+        .withAnyFence(
+            site, fence -> change.apply(site.requirePoolFile()).write(fence, site.root()));
   }
 
   private PoolView change(String pool, BiConsumer<CatalogTx, PoolRow> change) {

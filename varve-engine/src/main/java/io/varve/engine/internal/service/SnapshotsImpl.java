@@ -298,7 +298,7 @@ final class SnapshotsImpl implements Snapshots {
             found -> {
               SnapshotRow row = requireStorage(found, snapshot);
               names.require(found, newName);
-              boolean held = parts.context().read(tx -> tx.hold(row.id())).isPresent();
+              boolean held = Holds.find(parts.context(), found.site(), row).isPresent();
               parts.label().rename(found.site(), found.disk().family(), row, newName, held);
               return parts.snapshotViews().show(found, snapshot.diskOnly().at(newName));
             });

@@ -114,7 +114,7 @@ final class VmDisks {
   ///
   /// @param vm that a verb is about to change, null for a look at VMs
   void settle(@Nullable String vm) throws IOException {
-    List<PoolRow> pools = parts.context().read(CatalogTx::pools);
+    List<PoolRow> pools = parts.context().respondingPools();
     Set<UUID> open = vm == null || !hasIntents(pools) ? Set.of() : layers(vm);
     for (PoolRow pool : pools) {
       PoolSite site = new PoolSite(pool);

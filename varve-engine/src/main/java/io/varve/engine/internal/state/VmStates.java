@@ -35,7 +35,7 @@ public final class VmStates {
   private List<StateFolder> folders() {
     // All external pools share the folder in the home.
     Set<Path> seen = new HashSet<>();
-    return context.read(CatalogTx::pools).stream()
+    return context.respondingPools().stream()
         .map(row -> StateFolder.of(context, new PoolSite(row)))
         .filter(folder -> seen.add(folder.root()))
         .toList();

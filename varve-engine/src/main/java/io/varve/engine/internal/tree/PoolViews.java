@@ -39,7 +39,10 @@ public final class PoolViews {
     String problem = null;
     StoreView store = null;
     boolean extended = false;
+    boolean responds = false;
     try {
+      context.rows().requireResponding(site);
+      responds = true;
       site.requirePresent();
       extended = site.extendedL2();
       store = probe ? probe(site) : null;
@@ -49,7 +52,7 @@ public final class PoolViews {
     String found = problem;
     StoreView facts = store;
     List<LayerRow> layers = context.read(tx -> tx.layersOfPool(row.id()));
-    long allocated = allocated(site, layers);
+    long allocated = responds ? allocated(site, layers) : 0;
     boolean parted = extended;
     return context.read(tx -> view(tx, row, layers.size(), allocated, parted, facts, found));
   }

@@ -11,14 +11,11 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
-import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.GuestIo;
 import io.varve.engine.model.HostIo;
 import io.varve.engine.model.NodeRole;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
@@ -31,31 +28,30 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The file of a pool's books.
+/// Reading, appending to and compacting one metadata log.
 class LogFileTest {
   private static final UUID POOL = new UUID(1, 1);
 
   @TempDir Path folder;
   private Path path;
-  private final Tables tables = new Tables();
-  private LogFile file;
+  private TestLog log;
+  private Tables tables = new Tables();
 
   @BeforeEach
   void begin() throws IOException {
-    path = folder.resolve(LogFile.NAME);
-    file = new LogFile(path, POOL);
-    tables.insert(new PoolRow(POOL, "p", "", PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
-    tables.keep();
-    file.writeWhole(tables);
+    log = TestLog.create(folder.resolve("pool"), POOL);
+    path = log.path();
+    tables = log.begin();
   }
 
   private void commit() throws IOException {
-    file.append(tables);
-    tables.keep();
+    log.commit(tables);
+    tables = log.begin();
   }
 
   /// All rows, in an order that does not depend on how they came.
@@ -64,7 +60,7 @@ class LogFileTest {
     for (Table<?> table : tables.all()) {
       table.forEach((id, row) -> {
         StringBuilder line = new StringBuilder();
-        RowCodec.write(line, table, id, row);
+        RowCodec.write(line, tables, table, id, row);
         rows.add(line.toString());
       });
     }
@@ -72,9 +68,7 @@ class LogFileTest {
   }
 
   private static Tables read(Path path) throws IOException {
-    Tables tables = new Tables();
-    new LogFile(path, POOL).read(tables);
-    return tables;
+    return new LogFormat(path, POOL).decode(null, LogFile.read(path, null), _ -> {}).tables();
   }
 
   private static LayerRow layer(long id, NodeRole role) {
@@ -140,7 +134,7 @@ class LogFileTest {
       states.add(dump(tables));
     }
     byte[] all = Files.readAllBytes(path);
-    Path copy = folder.resolve("copy");
+    Path copy = TestLog.create(folder.resolve("copy"), POOL).path();
     for (int i = 0; i < 200; i++) {
       int cut = random.nextInt(Math.toIntExact(ends.getFirst()), all.length + 1);
       int last = (int) ends.stream().filter(end -> end <= cut).count() - 1;
@@ -152,12 +146,10 @@ class LogFileTest {
       Files.write(copy, part);
       assertThat(dump(read(copy))).as("cut at %d", cut).isEqualTo(states.get(last));
 
-      Tables more = new Tables();
-      LogFile next = new LogFile(copy, POOL);
-      next.read(more);
+      TestLog next = new TestLog(folder.resolve("copy"), POOL);
+      Tables more = next.begin();
       more.insert(layer(1000 + i, NodeRole.ACTIVE));
-      next.append(more);
-      more.keep();
+      next.commit(more);
       assertThat(dump(read(copy))).isEqualTo(dump(more)).hasSize(states.get(last).size() + 1);
     }
   }
@@ -193,15 +185,14 @@ class LogFileTest {
 
   @Test
   void readsWhatAnotherProgramWrote() throws IOException {
-    Tables other = new Tables();
-    LogFile their = new LogFile(path, POOL);
+    TestLog their = log.again();
     for (int i = 0; i < 20; i++) {
-      their.read(other);
+      Tables other = their.begin();
       other.insert(layer(i, NodeRole.ACTIVE));
-      their.append(other);
-      other.keep();
-      assertThat(file.read(tables)).isTrue();
-      assertThat(file.read(tables)).isFalse();
+      their.commit(other);
+      LogState state = log.read();
+      assertThat(log.read()).as("nothing new").isSameAs(state);
+      tables = log.begin();
       assertThat(dump(tables)).isEqualTo(dump(other));
       tables.deleteLayer(new UUID(2, i - 1L));
       commit();
@@ -214,25 +205,21 @@ class LogFileTest {
     byte[] before = Files.readAllBytes(path);
     tables.insert(layer(1, NodeRole.ACTIVE));
     commit();
-    Tables other = new Tables();
-    LogFile their = new LogFile(path, POOL);
-    their.read(other);
+    TestLog their = log.again();
+    their.read();
     Files.write(path, before);
-    LogFile again = new LogFile(path, POOL);
-    Tables own = new Tables();
-    again.read(own);
+    TestLog again = log.again();
+    Tables own = again.begin();
     own.insert(layer(2, NodeRole.ACTIVE));
-    again.append(own);
+    again.commit(own);
 
-    their.read(other);
-    assertThat(dump(other)).isEqualTo(dump(own));
+    assertThat(dump(their.begin())).isEqualTo(dump(own));
   }
 
   @Test
   void isWrittenAnewWhenMostOfItIsOutdated() throws IOException {
-    Tables other = new Tables();
-    LogFile reader = new LogFile(path, POOL);
-    reader.read(other);
+    TestLog reader = log.again();
+    reader.read();
     tables.insert(disk(1, "d"));
     for (int i = 0; i < 9000; i++) {
       tables.update(tables.disk(new UUID(3, 1)).orElseThrow().withSize(i));
@@ -252,9 +239,12 @@ class LogFileTest {
     }
     commit();
     assertThat(Files.size(path)).isLessThan(1_000_000);
-    reader.read(other);
-    assertThat(dump(other)).isEqualTo(dump(tables));
-    assertThat(folder.toFile().list()).containsExactly(LogFile.NAME);
+    assertThat(log.read().baseLength()).as("compacted").isGreaterThan(300);
+    assertThat(dump(reader.begin())).isEqualTo(dump(tables));
+    try (Stream<Path> files = Files.walk(folder.resolve("pool"))) {
+      assertThat(files.filter(Files::isRegularFile).map(file -> String.valueOf(file.getFileName())))
+          .containsExactlyInAnyOrder("varve-books", "varve-pool.json", "varve-pool.lock");
+    }
   }
 
   @Test
@@ -262,7 +252,7 @@ class LogFileTest {
     UUID id = new UUID(2, 1);
     tables.layers.put(
         new LayerRow(id, POOL, id, id, null, NodeRole.ACTIVE, "../../../etc/passwd", 1, 0, 1));
-    commit();
+    log.commit(tables);
     assertThatExceptionOfType(DamagedLogException.class)
         .isThrownBy(() -> read(path))
         .withMessageContaining("passwd");
@@ -271,6 +261,7 @@ class LogFileTest {
   @Test
   void isNotThatOfAnotherPool() {
     assertThatExceptionOfType(DamagedLogException.class)
-        .isThrownBy(() -> new LogFile(path, new UUID(9, 9)).read(new Tables()));
+        .isThrownBy(() ->
+            new LogFormat(path, new UUID(9, 9)).decode(null, LogFile.read(path, null), _ -> {}));
   }
 }

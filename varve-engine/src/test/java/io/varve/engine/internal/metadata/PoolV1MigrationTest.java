@@ -4,11 +4,13 @@ package io.varve.engine.internal.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.EngineConfig;
+import io.varve.engine.StepHook;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.pool.OwnIntents;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -16,7 +18,6 @@ import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Pools of version 1 get books of their own.
+/// Pools of version 1 get a metadata log.
 class PoolV1MigrationTest {
   private static final UUID POOL = new UUID(1, 1);
 
@@ -41,40 +42,54 @@ class PoolV1MigrationTest {
     row = new PoolRow(POOL, "p", folder.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0);
   }
 
-  /// By the home of a user who has one disk, of the same name.
-  private boolean takeOver(String user) throws IOException {
+  /// Migrates from the home of a user who has one disk, of the same name.
+  private boolean takeOver(String user, StepHook steps) throws IOException {
     Path home = Files.createDirectories(root.resolve(user));
     MemoryCatalog catalog = new MemoryCatalog();
-    PoolLocks locks = new PoolLocks(EngineConfig.of(home, catalog));
-    return catalog.inTransaction(tx -> {
+    catalog.inTransaction(tx -> {
       tx.insert(row);
       UUID id = UUID.nameUUIDFromBytes(user.getBytes(StandardCharsets.UTF_8));
       String file = id + ".qcow2";
       tx.insert(new LayerRow(id, POOL, id, id, null, NodeRole.ACTIVE, file, 1, 0, 0));
       tx.insert(new DiskRow(id, POOL, id, user, 512, id, null, 1, 0));
-      try {
-        return new PoolV1Migration(new PoolSite(row), tx, locks, new OwnIntents(home)).run();
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
+      return true;
     });
+    Context context = MetadataLogs.context(EngineConfig.of(home, catalog).withSteps(steps));
+    assertThat(context.read(CatalogTx::disks)).as("readable, migrated or not").hasSize(1);
+    return context.rows().isMigrated(new PoolSite(row));
+  }
+
+  private boolean takeOver(String user) throws IOException {
+    return takeOver(user, StepHook.NONE);
   }
 
   private List<String> disks() throws IOException {
-    Tables tables = new Tables();
-    new LogFile(folder.resolve(LogFile.NAME), POOL).read(tables);
-    return tables.disks().stream().map(DiskRow::name).toList();
+    return new TestLog(folder, POOL).begin().disks().stream().map(DiskRow::name).toList();
   }
 
-  /// The books are there, and the version is not raised yet: an older program may have worked on.
+  /// The log exists, and the version is not raised yet: an older program may have worked on.
   @Test
   void oneThatWasCutShortBeginsAnew() throws IOException {
-    takeOver("before");
-    PoolFile.read(folder).withBooks(false).write(folder);
+    StepHook fails =
+        (_, step) -> {
+          if (step.equals("pool-file")) {
+            throw new IllegalStateException("interrupted");
+          }
+        };
+    assertThat(takeOver("before", fails)).isFalse();
+    assertThat(folder.resolve("varve-books")).content().contains("before");
 
     assertThat(takeOver("now")).isTrue();
     assertThat(disks()).containsExactly("now");
     assertThat(PoolFile.read(folder).hasBooks()).isTrue();
+  }
+
+  @Test
+  void aRestoredPoolFileDoesNotDiscardTheLog() throws IOException {
+    takeOver("ann");
+    PoolFile.read(folder).withBooks(false).write(folder);
+    assertThat(takeOver("ben")).isTrue();
+    assertThat(disks()).containsExactly("ann");
   }
 
   /// Two homes saw the old version, and one was faster.

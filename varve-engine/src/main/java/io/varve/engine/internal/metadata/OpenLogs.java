@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.metadata;
+
+import io.varve.engine.EngineConfig;
+import io.varve.engine.catalog.Catalog;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.file.AtomicFile;
+import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.PoolFile;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.model.PoolKind;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// What all transactions of one engine share: its [PoolLog]s and the catalog. Thread-safe.
+final class OpenLogs {
+  private record PoolList(List<PoolRow> pools, long nanos) {}
+
+  private final EngineConfig config;
+  private final PoolLocks locks;
+  private final CatalogMirror mirror;
+  private final PoolMigration migration;
+  private final Map<UUID, PoolLog> logs = new ConcurrentHashMap<>();
+  private final Map<UUID, Long> lastUse = new ConcurrentHashMap<>();
+  private final Set<Thread> inTransaction = ConcurrentHashMap.newKeySet();
+  private volatile @Nullable PoolList list;
+
+  OpenLogs(EngineConfig config, PoolLocks locks, PoolMigration migration) {
+    this.config = config;
+    this.locks = locks;
+    this.mirror = new CatalogMirror(config.catalog());
+    this.migration = migration;
+  }
+
+  Catalog catalog() {
+    return config.catalog();
+  }
+
+  CatalogMirror mirror() {
+    return mirror;
+  }
+
+  PoolMigration migration() {
+    return migration;
+  }
+
+  void warn(String message) {
+    config.progress().warning(message);
+  }
+
+  <T> T run(Predicate<String> visible, boolean expectsChanges, Catalog.Work<T> work) {
+    if (!inTransaction.add(Thread.currentThread())) {
+      throw new IllegalStateException("a transaction cannot begin within another");
+    }
+    try {
+      return new Transaction(this, expectsChanges).run(visible, work);
+    } finally {
+      inTransaction.remove(Thread.currentThread());
+    }
+  }
+
+  /// Runs an action with transactions of its own, between two attempts at this thread's.
+  void outsideTransaction(Runnable action) {
+    inTransaction.remove(Thread.currentThread());
+    try {
+      action.run();
+    } finally {
+      inTransaction.add(Thread.currentThread());
+    }
+  }
+
+  /// The catalog's list of pools. An operation reuses it briefly; see [Call#isOfThisLook].
+  List<PoolRow> pools() {
+    PoolList known = list;
+    if (known == null || !Call.isOfThisLook(known.nanos())) {
+      long nanos = System.nanoTime();
+      known = new PoolList(catalog().inTransaction(CatalogTx::pools), nanos);
+      list = known;
+    }
+    return known.pools();
+  }
+
+  void poolsChanged() {
+    list = null;
+  }
+
+  PoolLog of(PoolRow pool) {
+    PoolLog known = logs.get(pool.id());
+    return isFor(known, pool)
+        ? Objects.requireNonNull(known)
+        : logs.compute(
+            pool.id(),
+            (_, old) -> isFor(old, pool) ? old : new PoolLog(new PoolSite(pool), config, locks));
+  }
+
+  private static boolean isFor(@Nullable PoolLog log, PoolRow pool) {
+    return log != null
+        && log.site().row().path().equals(pool.path())
+        && log.site().row().name().equals(pool.name());
+  }
+
+  void used(PoolRow pool) {
+    lastUse.put(pool.id(), System.nanoTime());
+  }
+
+  /// The virtual pools among these, the most recently used first.
+  List<PoolRow> byRecentUse(List<PoolRow> pools) {
+    Map<UUID, Long> uses = pools.size() > 1 ? Map.copyOf(lastUse) : Map.of();
+    return pools.stream()
+        .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
+        .sorted(
+            Comparator.comparing((PoolRow pool) -> uses.getOrDefault(pool.id(), Long.MIN_VALUE))
+                .reversed())
+        .toList();
+  }
+
+  /// Creates the log of a pool that is being added to the catalog, unless it has one.
+  void begin(PoolRow pool) {
+    PoolLog log = of(pool);
+    PoolSite site = log.site();
+    try {
+      if (Files.exists(log.path()) || (site.virtual() && !PoolFile.read(site.root()).hasBooks())) {
+        return;
+      }
+      locks.withAnyFence(site, fence -> log.create(fence, new Tables(), 1));
+      if (Objects.requireNonNull(log.peek()).isCurrentFormat()) {
+        migration.markHomeMigrated(log);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /// Deletes what the home keeps about a pool that was removed from the catalog.
+  void forget(PoolRow pool) {
+    poolsChanged();
+    PoolLog log = of(pool);
+    logs.remove(pool.id());
+    try {
+      log.cache().delete();
+      migration.forget(log);
+      if (!log.site().virtual()) {
+        AtomicFile.of(log.path()).delete();
+      }
+    } catch (IOException e) {
+      warn(
+          "files about pool '%s' remain in the home: %s"
+              .formatted(pool.name(), Problems.reason(e)));
+    }
+  }
+
+  void close() {
+    try (Catalog _ = catalog()) {
+      // Until a home has migrated, the absence of a copy means that its catalog has rows to import.
+      logs.values().stream().filter(migration::isHomeMigrated).forEach(PoolLog::updateCache);
+      logs.clear();
+    }
+  }
+}
