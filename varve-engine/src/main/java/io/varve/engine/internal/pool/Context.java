@@ -17,15 +17,14 @@ import java.util.function.Consumer;
 
 /// What every part of the engine shares.
 ///
-/// @param rows what is known of all pools
+/// @param rows the metadata of all pools
 public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
-  /// Looks something up. `work` may change rows too, and runs again where another program was
-  /// faster.
+  /// Runs a transaction. If `work` changes rows that are outdated by then, it starts over.
   public <T> T read(Catalog.Work<T> work) {
     return rows.inTransaction(work);
   }
 
-  /// Changes rows, alone in their pool from the beginning.
+  /// Runs a transaction that is expected to change rows; see [Rows#change].
   public void write(Consumer<CatalogTx> work) {
     rows.change(tx -> {
       work.accept(tx);
@@ -38,10 +37,8 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   ///
   /// @param pools the names of the only pools that it sees; empty for all
   public Context forRequest(ProgressListener progress, Set<String> pools) {
-    if (!pools.isEmpty()) {
-      throw new UnsupportedOperationException("a view that is limited to pools");
-    }
-    return new Context(config.withProgress(progress), locks, rows);
+    Rows visible = pools.isEmpty() ? rows : rows.restrictedTo(Set.copyOf(pools)::contains);
+    return new Context(config.withProgress(progress), locks, visible);
   }
 
   /// The pools for a listing that goes on to read their files. Warns about each pool whose file

@@ -36,16 +36,10 @@ public final class PoolLocks {
   private static final Duration STEP = Duration.ofMillis(20);
   static final String LOCK_FILE = "varve-pool.lock";
 
-  /// Held for as long as one transaction is written down.
-  private static final long BOOKS = (1L << 62) + 1;
-
   /// Follows all bytes that earlier releases lock.
   private static final long MIGRATION = (1L << 62) + 2;
 
   private static final Duration MIGRATION_WAIT = Duration.ofSeconds(10);
-
-  private static final Duration BOOKS_STEP = Duration.ofMillis(2);
-  private static final int BOOKS_ATTEMPTS = 5000;
 
   private final EngineConfig config;
 
@@ -203,28 +197,6 @@ public final class PoolLocks {
     return take(file, exclusive, locks -> lock(locks, position, exclusive));
   }
 
-  /// The right to write to the pool's books.
-  public Held books(PoolSite site) throws IOException {
-    for (int i = 0; i < BOOKS_ATTEMPTS; i++) {
-      Held held = tryBooks(site);
-      if (held != null) {
-        return held;
-      }
-      config.pause().pause(BOOKS_STEP);
-    }
-    throw new BusyException(
-        ProblemCode.BUSY,
-        "another process has locked the metadata log of pool '" + site.row().name() + "'",
-        "Stop the Varve process that hangs, then try again.");
-  }
-
-  /// The same, or null at once where another program has it. A caller that has it reads the books
-  /// anew.
-  public @Nullable Held tryBooks(PoolSite site) throws IOException {
-    Taking taking = locks -> locks.tryExclusive(BOOKS, 1);
-    return fenced(site, LockScope.LOG, lock(lockFile(site), true, taking), taking);
-  }
-
   /// The right to migrate the pool. It excludes only another migration.
   public Held migration(PoolSite site) throws IOException {
     Taking taking = locks -> locks.tryExclusive(MIGRATION, 1);
@@ -245,11 +217,6 @@ public final class PoolLocks {
   public @Nullable Held tryEverything(PoolSite site) throws IOException {
     Taking taking = locks -> locks.tryExclusive(0, MIGRATION);
     return fenced(site, LockScope.POOL, take(lockFile(site), true, taking), taking);
-  }
-
-  /// The whole pool alone, or null at once where a verb is at work in it.
-  public @Nullable Held tryWholePool(PoolSite site) throws IOException {
-    return attempt(site, null, true);
   }
 
   private Held waitFor(PoolSite site, @Nullable UUID family, boolean exclusive) throws IOException {

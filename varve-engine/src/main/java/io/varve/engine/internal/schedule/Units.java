@@ -3,7 +3,6 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
-import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
