@@ -143,6 +143,7 @@ public final class Tables implements CatalogTx {
             };
         if (owner != null
             && !raw.isEmpty()
+            && disks.get(owner) == null
             && snapshots.get(owner) == null
             && deletedBySnapshot.first(owner).isEmpty()) {
           deleteRowsOwnedBy(owner);

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// disks (those that share layers) has a byte of its own, at a position made from its id: a verb
 /// takes it exclusively, opening a session shares it for the moment of opening.
 ///
-/// A job has a byte as well, which its runner holds, and so have the books of a virtual pool: their
-/// writer holds it for one transaction.
+/// A job has a byte as well, which its runner holds, and so has the migration to the current
+/// format.
 ///
 /// The locks are open-file-description locks: they go when their holder dies, so a program that
 /// gets one and finds an intent in the journal knows that its writer is dead.

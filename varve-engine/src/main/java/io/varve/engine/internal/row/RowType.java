@@ -75,7 +75,7 @@ public final class RowType<R> {
   }
 
   /// Ties each row to a disk or snapshot of its pool. The transaction that deletes the owner also
-  /// deletes the row. A snapshot keeps its rows for as long as it can be undeleted.
+  /// deletes the row. An owner keeps its rows for as long as it can be undeleted.
   public RowType<R> ownedBy(Function<R, @Nullable UUID> diskOrSnapshot) {
     return new RowType<>(kind, key, encoder, decoder, diskOrSnapshot);
   }
