@@ -76,6 +76,17 @@ class SnapshotRemarkTest {
                 .collect(Collectors.toMap(SnapshotView::id, _ -> REMARK)));
   }
 
+  private void assertEachSnapshotHasItsVmState(boolean external) {
+    List<SnapshotView> snapshots = bed.varve.snapshots().list(at("b"));
+    assertThat(snapshots)
+        .allSatisfy(
+            view -> assertThat(bed.varve.vms().stateOf(at("b").at(view.name()))).isPresent());
+
+    Path states = (external ? bed.config.home() : bed.folder).resolve("states");
+    assertThat(Files.isDirectory(states) ? TestBed.files(states) : List.<Path>of())
+        .hasSameSizeAs(snapshots);
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void noCrashSeparatesItFromTheSnapshotOfADisk(boolean external) throws IOException {
@@ -113,6 +124,7 @@ class SnapshotRemarkTest {
                 varve ->
                     varve.vms().snapshot("shop", name, VmSnapshotSpec.PLAIN, Set.of(), REMARK));
         assertEachSnapshotHasItsRemark();
+        assertEachSnapshotHasItsVmState(external);
       }
     }
     assertThat(remarks()).as("some were committed by recovery").hasSizeGreaterThan(2);

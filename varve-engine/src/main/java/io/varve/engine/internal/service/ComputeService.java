@@ -45,6 +45,7 @@ final class ComputeService {
                 name,
                 false,
                 remark,
+                null,
                 (vm, disks) -> vm.take(disks, name, false));
       }
     }
@@ -135,6 +136,7 @@ final class ComputeService {
               keepAs,
               false,
               PendingRemark.NONE,
+              null,
               (vm, disks) -> vm.takeWithMemory(disks, keepAs));
     }
     parts.loadInside().load(runner, List.of(disk), snapshot.name());

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
@@ -23,10 +23,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps what a VM has beside its disks, once these have a snapshot that was taken without its
-/// help.
+/// Saves what a VM has besides its disks, for snapshots that do not switch it to new layers.
 final class StateNotes {
   private final Parts parts;
 
@@ -34,13 +34,13 @@ final class StateNotes {
     this.parts = parts;
   }
 
-  /// Of a VM that is off. Returns what could not be kept, a sentence each.
-  List<String> ofOff(String vm, List<Resolver.Found> disks, String snapshot, Consistency reached) {
-    try (Runner runner = reach(vm)) {
-      return note(vm, disks, snapshot, runner == null ? null : runner.vm(), reached);
-    } catch (IOException e) {
-      return List.of("Only the disks were saved: " + e.getMessage() + ".");
-    }
+  /// The state of a VM that is off.
+  Draft ofOff(String vm, List<Resolver.Found> disks, String snapshot, Consistency reached) {
+    return new Draft(vm, disks, snapshot, null, reached);
+  }
+
+  Draft ofRunning(Runner runner, List<Resolver.Found> disks, String snapshot, Consistency asked) {
+    return new Draft(runner.name(), disks, snapshot, runner.vm(), asked);
   }
 
   /// Null where nothing tells of the VM, as of one of plain QEMU that is off.
@@ -61,43 +61,56 @@ final class StateNotes {
     }
   }
 
-  List<String> note(
-      String vm,
-      List<Resolver.Found> disks,
-      String snapshot,
-      @Nullable RunningVm known,
-      Consistency reached) {
-    return note(vm, disks, snapshot, known, reached, reached);
-  }
+  /// A state that is saved during its snapshot. A failure does not stop the snapshot of the disks.
+  final class Draft implements StateSource {
+    private final String vm;
+    private final List<Resolver.Found> disks;
+    private final String name;
+    private final @Nullable RunningVm running;
+    private final Consistency asked;
+    private final List<String> failures = new ArrayList<>();
+    private @Nullable StateInTheMaking state;
 
-  /// Returns what could not be kept, a sentence each.
-  ///
-  /// @param disks as they were before they had the snapshot
-  /// @param known the VM, or null if nothing tells of it
-  List<String> note(
-      String vm,
-      List<Resolver.Found> disks,
-      String snapshot,
-      @Nullable RunningVm known,
-      Consistency asked,
-      Consistency reached) {
-    try {
-      List<UUID> snapshots = new ArrayList<>();
-      long when = 0;
-      for (Resolver.Found disk : disks) {
-        SnapshotRow row =
-            parts.context().read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElseThrow();
-        when = Math.max(when, row.createdMillis());
-        snapshots.add(row.id());
+    private Draft(
+        String vm,
+        List<Resolver.Found> disks,
+        String name,
+        @Nullable RunningVm running,
+        Consistency asked) {
+      this.vm = vm;
+      this.disks = disks;
+      this.name = name;
+      this.running = running;
+      this.asked = asked;
+    }
+
+    @Override
+    public void begin(UUID id, List<UUID> snapshots, long when) {
+      try (Runner off = running == null ? reach(vm) : null) {
+        RunningVm known = off == null ? running : off.vm();
+        StateRecord record = record(id, vm, name, when, asked, known, disks, snapshots);
+        StateInTheMaking begun = StateNotes.this.begin(record, disks, known);
+        state = begun;
+        if (running == null) {
+          begun.seal(asked, known == null ? List::of : known::files);
+        }
+      } catch (IOException e) {
+        failures.add("Only the disks were saved: " + e.getMessage() + ".");
       }
-      StateRecord record =
-          record(parts.context().newId(), vm, snapshot, when, asked, known, disks, snapshots);
-      StateInTheMaking state = begin(record, disks, known);
-      state.seal(reached, known == null ? List::of : known::files);
-      state.complete();
-      return state.troubles();
-    } catch (IOException e) {
-      return List.of("Only the disks were saved: " + e.getMessage() + ".");
+    }
+
+    @Override
+    public void seal(Consistency reached) {
+      if (state != null && running != null) {
+        state.seal(reached, running::files);
+      }
+    }
+
+    /// What could not be saved, a sentence each.
+    List<String> troubles() {
+      return state == null
+          ? failures
+          : Stream.concat(failures.stream(), state.troubles().stream()).toList();
     }
   }
 

@@ -77,9 +77,11 @@ final class VmReturn {
         for (Resolver.Found disk : disks) {
           live.add(LiveDisk.of(parts.context(), runner, disk));
         }
-        parts.revertLive().revert(runner, live, targets, keepAs);
-        if (keepAs != null) {
-          warnings.addAll(notes.note(vm, disks, keepAs, runner.vm(), Consistency.CRASH));
+        StateNotes.Draft kept =
+            keepAs == null ? null : notes.ofRunning(runner, disks, keepAs, Consistency.CRASH);
+        parts.revertLive().revert(runner, live, targets, keepAs, kept);
+        if (kept != null) {
+          warnings.addAll(kept.troubles());
         }
       }
     } else {

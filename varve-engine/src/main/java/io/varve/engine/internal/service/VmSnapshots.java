@@ -145,7 +145,7 @@ final class VmSnapshots {
         detached.add(nameOf(member));
       }
     }
-    if (state == null || !matches || (!everywhere && !isOfWholeVm(state))) {
+    if (state == null || !matches || (!everywhere && !state.isOfWholeVm())) {
       return everywhere ? new Coverage(null, disks, List.of(), List.of()) : null;
     }
     List<Resolver.Found> with = new ArrayList<>();
@@ -154,13 +154,6 @@ final class VmSnapshots {
       (own.get(i).containsKey(name) ? with : without).add(disks.get(i));
     }
     return new Coverage(state, with, without, detached);
-  }
-
-  /// A snapshot of one disk of a running VM has a record too, but without a definition.
-  private static boolean isOfWholeVm(KeptState state) throws IOException {
-    return state.record().disks().size() > 1
-        || state.record().program() == null
-        || state.definition() != null;
   }
 
   private Map<UUID, KeptState> byMember() throws IOException {

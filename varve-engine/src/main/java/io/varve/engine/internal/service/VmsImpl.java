@@ -284,9 +284,9 @@ final class VmsImpl implements Vms {
       Consistency reached,
       PendingRemark remark)
       throws IOException {
-    parts.takeSnapshot().takeAll(found, snapshot, remark);
-    List<String> troubles = new StateNotes(parts).ofOff(name, found, snapshot, reached);
-    return new SwitchOutcome(0, false, Duration.ZERO, troubles);
+    StateNotes.Draft state = new StateNotes(parts).ofOff(name, found, snapshot, reached);
+    parts.takeSnapshot().takeAll(found, snapshot, remark, state);
+    return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
 
   private VmSnapshotOutcome outcome(

@@ -6,7 +6,6 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.state.KeptState;
-import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
@@ -97,6 +96,8 @@ final class VmsInside {
       Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec, PendingRemark remark)
       throws IOException {
     parts.runners().book().sawFiles(runner.name(), runner.vm().files());
+    List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
+    StateNotes.Draft state = notes.ofRunning(runner, found, name, spec.asked());
     SwitchOutcome outcome =
         parts
             .takeInside()
@@ -106,6 +107,7 @@ final class VmsInside {
                 name,
                 spec.quiesce(),
                 remark,
+                state,
                 (inside, open) ->
                     spec.memory()
                         ? inside.takeWithMemory(open, name)
@@ -113,16 +115,15 @@ final class VmsInside {
                             open,
                             name,
                             new SwitchOrder(spec.quiesce(), null, spec.freezeTimeout())));
-    List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
-    Consistency reached = StateInTheMaking.reached(outcome);
-    return outcome.and(notes.note(runner.name(), found, name, runner.vm(), spec.asked(), reached));
+    return outcome.and(state.troubles());
   }
 
   private SwitchOutcome takeAtRest(
       String vm, List<Resolver.Found> disks, String name, Consistency reached, PendingRemark remark)
       throws IOException {
-    parts.takeInside().takeAtRest(disks, name, remark);
-    return new SwitchOutcome(0, false, Duration.ZERO, notes.ofOff(vm, disks, name, reached));
+    StateNotes.Draft state = notes.ofOff(vm, disks, name, reached);
+    parts.takeInside().takeAtRest(disks, name, remark, state);
+    return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
 
   private List<LiveDisk> live(Runner runner, List<Resolver.Found> disks) throws IOException {

@@ -47,9 +47,17 @@ public record KeptState(StateRecord record, Path folder) {
     return files;
   }
 
-  /// True if it holds more than notes.
+  /// True for the state of a VM snapshot. A snapshot of one disk of a running VM has a record too,
+  /// but without a definition.
+  public boolean isOfWholeVm() {
+    return record.disks().size() > 1
+        || record.program() == null
+        || Files.isRegularFile(folder.resolve(DEFINITION));
+  }
+
+  /// True if it must survive a power failure. The record of a single disk only repeats the default.
   boolean isPrecious() throws IOException {
-    return memory() != null || !files().isEmpty();
+    return isOfWholeVm() || memory() != null || !files().isEmpty();
   }
 
   /// Bytes that its files take.

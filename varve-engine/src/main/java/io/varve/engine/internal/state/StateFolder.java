@@ -59,6 +59,10 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     return root.resolve(id + PoolSite.UNFINISHED);
   }
 
+  public boolean isUnfinished(UUID id) {
+    return Files.isDirectory(unfinished(id));
+  }
+
   private Path whole(UUID id) {
     return root.resolve(id.toString());
   }
@@ -71,6 +75,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     if (!Files.isDirectory(root)) {
       Files.createDirectories(root);
       Ownership.of(like).giveTo(root);
+      Directories.flush(LayerFiles.folderOf(root));
     }
     Path folder = unfinished(state.id());
     locks.withAnyFence(site, fence -> fence.createPrivateFolder(folder));
@@ -102,8 +107,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// Notes that a state in the making has all that it is to have. One that holds nothing but notes
-  /// need not survive a power cut, and costs no flush.
+  /// Records that an unfinished state has all its content, and flushes it if it is precious.
   public void seal(StateRecord state) throws IOException {
     Path folder = unfinished(state.id());
     try (FileStorage file = Fence.openForWriting(folder.resolve(KeptState.RECORD), LockMode.NONE)) {
@@ -143,6 +147,17 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
       seal(state.record().sealed(Consistency.CRASH, List.of()));
     }
     complete(id);
+  }
+
+  /// Gives an unfinished state the ids of its compute snapshots, which are known only once these
+  /// exist. Does nothing if the state is complete.
+  public void bind(UUID id, Map<UUID, UUID> snapshotsByDisk, long takenMillis) throws IOException {
+    KeptState state = read(unfinished(id));
+    if (state != null) {
+      String text = state.record().withSnapshots(snapshotsByDisk, takenMillis).encode();
+      Path file = state.folder().resolve(KeptState.RECORD);
+      locks.withAnyFence(site, fence -> fence.write(file, text.getBytes(StandardCharsets.UTF_8)));
+    }
   }
 
   /// Deletes a state, whole or in the making. Does nothing if there is none.

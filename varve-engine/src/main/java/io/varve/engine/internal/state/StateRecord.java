@@ -7,6 +7,7 @@ import io.varve.engine.vm.VmFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +44,20 @@ public record StateRecord(
 
   StateRecord sealed(Consistency now, List<VmFile> kept) {
     return new StateRecord(id, vm, name, takenMillis, asked, now, program, disks, kept);
+  }
+
+  /// Replaces the provisional snapshot ids of these disks.
+  StateRecord withSnapshots(Map<UUID, UUID> byDisk, long taken) {
+    List<Member> bound =
+        disks.stream()
+            .map(each ->
+                new Member(
+                    each.pool,
+                    each.disk,
+                    byDisk.getOrDefault(each.disk, each.snapshot),
+                    each.device))
+            .toList();
+    return new StateRecord(id, vm, name, taken, asked, reached, program, bound, files);
   }
 
   /// True if all that is to be kept has been written.

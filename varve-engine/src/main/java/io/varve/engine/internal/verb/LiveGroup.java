@@ -88,6 +88,20 @@ final class LiveGroup {
     return StateFolder.of(context, members().getFirst().site(context));
   }
 
+  /// Completes the VM state, if there is one. It must precede the first commit, because nothing
+  /// would complete it after the last intent has gone.
+  void completeState(@Nullable UUID state) throws IOException {
+    if (state != null) {
+      stateFolder().completeAfterCrash(state);
+    }
+  }
+
+  void discardState(@Nullable UUID state) throws IOException {
+    if (state != null) {
+      stateFolder().discard(state);
+    }
+  }
+
   /// Whether the VM went along with the verb, or all disks at rest did. The first one that is
   /// looked at decides for all.
   boolean switched(Steps.Question question) throws IOException {

@@ -13,12 +13,14 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
@@ -32,6 +34,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +49,7 @@ import org.jspecify.annotations.Nullable;
 public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
   /// @param layer the same as `old`
   /// @param group all disks, as [LiveGroup] has them
+  /// @param state the id of the VM state that goes with `keep`
   record Reverted(
       UUID disk,
       UUID old,
@@ -57,7 +61,8 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
       long when,
       String group,
       String vm,
-      String device) {
+      String device,
+      @Nullable UUID state) {
     /// The same as of a disk at rest.
     private RevertDisk.Reverted atRest() {
       return new RevertDisk.Reverted(disk, old, target, next, keep, snapshot, when, null);
@@ -82,8 +87,13 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
   /// Reverts them, under the locks of all families; `keepAs` is free on each disk.
   ///
   /// @param targets the layer of each disk's snapshot, in the order of the disks
+  /// @param source saves the VM state for `keepAs`; null without it
   public void revert(
-      Runner runner, List<LiveDisk> disks, List<LayerRow> targets, @Nullable String keepAs)
+      Runner runner,
+      List<LiveDisk> disks,
+      List<LayerRow> targets,
+      @Nullable String keepAs,
+      @Nullable StateSource source)
       throws IOException {
     List<LiveGroup.Member> members = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
@@ -95,13 +105,15 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
       members.add(new LiveGroup.Member(site.row().id(), old.id(), context.newId()));
     }
     String group = LiveGroup.Member.encode(members);
+    UUID state = source == null ? null : context.newId();
     List<Journal.Part> parts = new ArrayList<>();
     List<NewLayer> layers = new ArrayList<>();
     List<Reverted> all = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       LiveDisk disk = disks.get(i);
       PoolSite site = disk.found().site();
-      Reverted it = reverted(runner, disk, targets.get(i), members.get(i).next(), keepAs, group);
+      Reverted it =
+          reverted(runner, disk, targets.get(i), members.get(i).next(), keepAs, group, state);
       all.add(it);
       parts.add(part(site, disk.found().disk().family(), it));
       layers.add(new NewLayer(disk.open(), site.file(PoolSite.fileName(it.next)), it.next));
@@ -112,9 +124,22 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
         first ->
             first
                 .onFailure(runner::close)
+                .step(null, () -> saveState(source, all))
                 .step("overlay", () -> overlays(disks, targets, all))
                 .step("restart", () -> runner.vm().restartOn(layers))
                 .step(null, () -> new LiveGroup(context, first).decide()));
+  }
+
+  /// The state is sealed before the restart, which ends the guest that it describes.
+  private static void saveState(@Nullable StateSource source, List<Reverted> all) {
+    UUID state = all.getFirst().state;
+    if (source != null && state != null) {
+      source.begin(
+          state,
+          all.stream().map(it -> Objects.requireNonNull(it.snapshot)).toList(),
+          all.getFirst().when);
+      source.seal(Consistency.CRASH);
+    }
   }
 
   /// A guest that is reset does not notice another size of its disk.
@@ -142,7 +167,8 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
       LayerRow target,
       UUID next,
       @Nullable String keepAs,
-      String group) {
+      String group,
+      @Nullable UUID state) {
     DiskRow row = disk.found().disk();
     LayerRow old = Layers.active(context, row);
     return new Reverted(
@@ -156,7 +182,8 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
         Math.max(context.now(), old.createdMillis() + 1),
         group,
         runner.name(),
-        disk.open().device());
+        disk.open().device(),
+        state);
   }
 
   private static void overlays(List<LiveDisk> disks, List<LayerRow> targets, List<Reverted> all)
@@ -173,6 +200,7 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
     Path next = steps.file(it.next);
     LiveGroup group = new LiveGroup(context, steps);
     steps
+        .undone(null, () -> group.discardState(it.state))
         .undone(
             "undo",
             () -> {
@@ -186,6 +214,7 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
     if (steps.recovering()) {
       steps.step(null, () -> completeRestart(group, steps, it));
     }
+    steps.step(null, () -> group.completeState(it.state));
     atRest.end(steps, it.atRest());
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Group;
 import io.varve.engine.internal.journal.Journal;
@@ -9,6 +10,10 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.state.StateInTheMaking;
+import io.varve.engine.internal.state.StateSource;
+import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
@@ -22,7 +27,10 @@ import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// it is deleted where it is.
 public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   /// @param vm that changes the images; null while they are at rest
+  /// @param state the id of the VM state; null for a snapshot of one disk
   record Taken(
       UUID disk,
       UUID group,
@@ -43,7 +52,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
       String name,
       boolean quiesce,
       @Nullable String vm,
-      @Nullable String remark) {}
+      @Nullable String remark,
+      @Nullable UUID state) {}
 
   private final Runners runners;
 
@@ -61,46 +71,70 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   /// Has the VM take them, under the locks of all families; the name is free on each disk.
   ///
   /// @param quiesce the order freezes the guest
+  /// @param source null for a snapshot of one disk
   public SwitchOutcome take(
       Runner runner,
       List<LiveDisk> disks,
       String name,
       boolean quiesce,
       PendingRemark remark,
+      @Nullable StateSource source,
       Order order)
       throws IOException {
     // A refusal leaves nothing in the journal.
     InsideSnapshots inside = runner.vm().inside();
     List<SwitchOutcome> outcome = new ArrayList<>();
+    UUID state = source == null ? null : context.newId();
     runAll(
         this,
-        parts(disks.stream().map(LiveDisk::found).toList(), name, quiesce, runner.name(), remark),
-        first ->
-            first
-                .onFailure(runner::close)
-                .step("change", () -> outcome.add(order.give(inside, LiveDisk.open(disks)))));
+        parts(
+            disks.stream().map(LiveDisk::found).toList(),
+            name,
+            quiesce,
+            runner.name(),
+            remark,
+            state),
+        first -> {
+          first.onFailure(runner::close);
+          if (source != null && state != null) {
+            first.step(null, () -> begin(source, state, disks.size()));
+          }
+          first.step("change", () -> outcome.add(order.give(inside, LiveDisk.open(disks))));
+          if (source != null) {
+            first.step(null, () -> source.seal(StateInTheMaking.reached(outcome.getFirst())));
+          }
+        });
     return outcome.getFirst();
   }
 
+  /// Until [#complete], the state's own id stands in for those of its snapshots.
+  private void begin(StateSource source, UUID state, int disks) {
+    source.begin(state, Collections.nCopies(disks, state), context.now());
+  }
+
   /// Takes them of disks at rest, under the locks of all families; the name is free on each disk.
-  public void takeAtRest(List<Resolver.Found> disks, String name, PendingRemark remark)
+  public void takeAtRest(
+      List<Resolver.Found> disks, String name, PendingRemark remark, StateSource source)
       throws IOException {
     for (Resolver.Found found : disks) {
       // A refusal because of a running VM leaves nothing in the journal.
       LayerFiles.claim(found.site().file(Layers.active(context, found.disk()))).close();
     }
     Instant when = Instant.ofEpochMilli(context.now());
+    UUID state = context.newId();
     runAll(
         this,
-        parts(disks, name, false, null, remark),
+        parts(disks, name, false, null, remark, state),
         first ->
-            first.step(
-                "change",
-                () -> {
-                  for (Resolver.Found found : disks) {
-                    take(found, name, when);
-                  }
-                }));
+            first
+                .step(null, () -> begin(source, state, disks.size()))
+                .step(
+                    "change",
+                    () -> {
+                      for (Resolver.Found found : disks) {
+                        take(found, name, when);
+                      }
+                    }));
   }
 
   private void take(Resolver.Found found, String name, Instant when) throws IOException {
@@ -116,7 +150,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
       String name,
       boolean quiesce,
       @Nullable String vm,
-      PendingRemark remark) {
+      PendingRemark remark,
+      @Nullable UUID state) {
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
     for (Resolver.Found found : disks) {
@@ -133,7 +168,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
                   name,
                   quiesce,
                   vm,
-                  remark.encode())));
+                  remark.encode(),
+                  state)));
     }
     return parts;
   }
@@ -143,6 +179,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
     ImageOwner image = new ImageOwner(runners, steps.site(), steps.args());
     steps
         .settled(() -> image.settle(steps.crashed()))
+        .undone(null, () -> discard(steps, it))
         .undone(
             "undo",
             () -> {
@@ -154,10 +191,39 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
         .decided(() ->
             steps.group().goesForward(all -> steps.crashed() && allHave(all, it.name))
                 && image.find(it.name).isPresent())
+        .step(null, () -> complete(steps, it))
         .commit(() -> {
           NewImage now = image.look();
           return ComputeRecords.created(it.disk, now, now.named(it.name), it.remark);
         });
+  }
+
+  private void discard(Steps steps, Taken it) throws IOException {
+    if (it.state != null) {
+      StateFolder.of(context, steps.site()).discard(it.state);
+    }
+  }
+
+  /// Completes the VM state before the first disk commits.
+  private void complete(Steps steps, Taken it) throws IOException {
+    StateFolder folder = StateFolder.of(context, steps.site());
+    if (it.state == null || !folder.isUnfinished(it.state)) {
+      return;
+    }
+
+    Map<UUID, UUID> snapshots = new HashMap<>();
+    long taken = 0;
+    for (Group.Left each : steps.group().left()) {
+      DiskRow disk = context.read(tx -> Layers.requireDisk(tx, each.args().id("disk")));
+      InternalSnapshot made =
+          new ImageOwner(runners, each.site(), each.args()).find(it.name).orElse(null);
+      if (made != null) {
+        snapshots.put(disk.id(), ComputeSnapshots.idOf(disk, made));
+        taken = Math.max(taken, made.takenAt().toEpochMilli());
+      }
+    }
+    folder.bind(it.state, snapshots, taken);
+    folder.completeAfterCrash(it.state);
   }
 
   private boolean allHave(List<Group.Left> all, String name) throws IOException {

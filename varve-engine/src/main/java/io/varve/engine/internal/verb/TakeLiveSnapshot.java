@@ -67,7 +67,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     /// The same as of a disk at rest.
     private TakeSnapshot.Taken atRest() {
       return new TakeSnapshot.Taken(
-          disk, layer, next, snapshot, name, automatic, when, group, remark);
+          disk, layer, next, snapshot, name, automatic, when, group, remark, null);
     }
   }
 
@@ -321,7 +321,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     LiveGroup group = new LiveGroup(context, steps);
     boolean thaw = steps.crashed() && it.quiesce;
     steps
-        .undone(null, () -> discardState(group, it))
+        .undone(null, () -> group.discardState(it.state))
         .undone(
             "undo",
             () -> {
@@ -336,7 +336,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       steps
           .step(null, () -> group.letGo(runners, null, thaw))
           .step(null, () -> group.follow(runners))
-          .step(null, () -> completeState(group, it))
+          .step(null, () -> group.completeState(it.state))
           .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label))
           // The verb may have died between the new mode and its flush.
           .step(null, () -> LayerFiles.freeze(old));
@@ -345,19 +345,6 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       AtomicLong size = new AtomicLong();
       steps.stepApart("freeze", () -> size.set(Freezing.freeze(old, it.layer, it.atRest()::label)));
       atRest.end(steps, it.atRest(), size::get);
-    }
-  }
-
-  /// Before the last intent goes: nobody else would do it after another crash.
-  private static void completeState(LiveGroup group, Taken it) throws IOException {
-    if (it.state != null) {
-      group.stateFolder().completeAfterCrash(it.state);
-    }
-  }
-
-  private static void discardState(LiveGroup group, Taken it) throws IOException {
-    if (it.state != null) {
-      group.stateFolder().discard(it.state);
     }
   }
 

@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Served;
+import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
@@ -50,6 +51,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   /// @param next that takes the writes from then on
   /// @param group all disks of the verb as [LiveGroup] has them, null for one disk
   /// @param remark see [PendingRemark#encode]
+  /// @param state the id of the VM state; null for one disk
   record Taken(
       UUID disk,
       UUID layer,
@@ -59,9 +61,10 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       boolean automatic,
       long when,
       @Nullable String group,
-      @Nullable String remark) {
-    private Taken with(String all) {
-      return new Taken(disk, layer, next, snapshot, name, automatic, when, all, remark);
+      @Nullable String remark,
+      @Nullable UUID state) {
+    private Taken with(String all, UUID vmState) {
+      return new Taken(disk, layer, next, snapshot, name, automatic, when, all, remark, vmState);
     }
 
     VarveIdentity label(VarveIdentity own) {
@@ -117,7 +120,8 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
                   automatic,
                   Math.max(context.now(), active.createdMillis() + 1),
                   null,
-                  remark.encode());
+                  remark.encode(),
+                  null);
           return taking.run(new Ready(found, layer, standing, taken));
         });
   }
@@ -144,13 +148,18 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   }
 
   /// Takes one of each disk, under the locks of all their families: all, or none. The name is free.
-  public void takeAll(List<Resolver.Found> disks, String name, PendingRemark remark)
+  public void takeAll(
+      List<Resolver.Found> disks, String name, PendingRemark remark, StateSource source)
       throws IOException {
-    takeAll(disks, new ArrayList<>(), name, remark);
+    takeAll(disks, new ArrayList<>(), name, remark, source);
   }
 
   private boolean takeAll(
-      List<Resolver.Found> disks, List<Ready> open, String name, PendingRemark remark)
+      List<Resolver.Found> disks,
+      List<Ready> open,
+      String name,
+      PendingRemark remark,
+      StateSource source)
       throws IOException {
     if (open.size() < disks.size()) {
       return ready(
@@ -160,7 +169,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
           remark,
           ready -> {
             open.add(ready);
-            return takeAll(disks, open, name, remark);
+            return takeAll(disks, open, name, remark, source);
           });
     }
     String group =
@@ -170,13 +179,17 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
                     new LiveGroup.Member(
                         each.found.site().row().id(), each.taken.layer, each.taken.next))
                 .toList());
+    UUID state = context.newId();
+    List<UUID> snapshots = open.stream().map(each -> each.taken.snapshot).toList();
+    long when = open.stream().mapToLong(each -> each.taken.when).max().orElseThrow();
     runAll(
         together(),
         open.stream()
-            .map(
-                each -> part(each.found.site(), each.found.disk().family(), each.taken.with(group)))
+            .map(each ->
+                part(each.found.site(), each.found.disk().family(), each.taken.with(group, state)))
             .toList(),
         steps -> {
+          steps.step(null, () -> source.begin(state, snapshots, when));
           open.forEach(each -> each.overlay(steps));
           // From here on all of them exist.
           steps.step(null, () -> new LiveGroup(context, steps).decide());
@@ -190,6 +203,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   @Override
   protected void list(Steps steps, Taken it) {
     steps
+        .undone(null, () -> new LiveGroup(context, steps).discardState(it.state))
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
         .undone("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
         .undone("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
@@ -198,6 +212,7 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
       // Of several disks, one may not have been frozen yet.
       steps.step(null, () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it::label));
     }
+    steps.step(null, () -> new LiveGroup(context, steps).completeState(it.state));
     end(steps, it, () -> NewImage.of(steps.file(it.next)).size());
   }
 
