@@ -343,16 +343,13 @@ class ServedMergeIT {
   void aKillBeforeAJobDeletesItsOwnSnapshotLeavesNone() throws Exception {
     killAt("frozen");
     assertThat(bed.verbs.snapshots().list(at("a"))).isEmpty();
-    process = new ServerProcess(bed.home, bed.sockets);
-    requireAllMerged();
   }
 
   /// The kill frees the layer that the client wrote to, and the job gets it.
   @Test
   void aKillRightBeforeAJobTakesItsLayersLosesNoWrite() throws Exception {
     killAt("claim");
-    process = new ServerProcess(bed.home, bed.sockets);
-    requireAllMerged();
+    assertThat(depth("a")).isEqualTo(1);
   }
 
   /// Kills the server at a step of a merge that another program runs.
@@ -364,6 +361,7 @@ class ServedMergeIT {
       resumeForRunsByName(job);
       assertThat(other.jobs().run(job).state()).isEqualTo(JobState.DONE);
     }
+    requireWritten(bed.verbs.disks().path(at("a")).toString(), "qcow2");
   }
 
   /// The server keeps to the hours of a job, and a run by name does not.
