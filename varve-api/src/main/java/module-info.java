@@ -54,6 +54,26 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.audit to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.metrics to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.openapi to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.operation to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.token to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.snapshot to
       io.varve.cli,
       io.varve.ops,

@@ -16,13 +16,14 @@ module io.varve.ops {
       io.varve.server;
   exports io.varve.ops.audit to
       io.varve.cli,
-      io.varve.server,
-      tools.jackson.databind;
+      io.varve.server;
   exports io.varve.ops.copy to
       io.varve.cli,
       io.varve.server;
   exports io.varve.ops.disk to
       io.varve.cli;
+  exports io.varve.ops.token to
+      io.varve.server;
   exports io.varve.ops.dispatch to
       io.varve.cli,
       io.varve.server;
@@ -47,6 +48,6 @@ module io.varve.ops {
       io.varve.cli,
       io.varve.server;
 
-  opens io.varve.ops.audit to
+  opens io.varve.ops.token to
       tools.jackson.databind;
 }

@@ -9,6 +9,9 @@ module io.varve.server {
   requires transitive io.varve.engine;
   requires io.varve.nbd;
   requires transitive io.varve.ops;
+  requires io.prometheus.metrics.config;
+  requires io.prometheus.metrics.model;
+  requires io.prometheus.writer.text;
   requires jdk.net;
   requires org.apache.httpcomponents.core5.httpcore5;
   requires org.bouncycastle.pkix;
@@ -22,6 +25,15 @@ module io.varve.server {
       io.varve.cli;
   exports io.varve.server.disk to
       io.varve.cli;
+  exports io.varve.server.metrics to
+      io.varve.cli;
+  exports io.varve.server.remote to
+      io.varve.cli;
+  exports io.varve.server.tls to
+      io.varve.cli;
+
+  opens io.varve.server.request to
+      tools.jackson.databind;
 
   // The contract of the API, against which the command line holds its commands.
   opens io.varve.server.api to

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 
 /// A result that is a stream of bytes instead of JSON. The receiver must close it.
-public interface Download extends Closeable {
+public interface Download extends Streamed, Closeable {
   /// The file name to suggest to the user. It may come from a guest, so it is untrusted.
   String name();
 

@@ -71,6 +71,21 @@ public record Operation<Q extends Record, R>(
             || (permission != Permission.VIEW && !method.equals("GET")));
   }
 
+  public boolean isStream() {
+    return Streamed.class.isAssignableFrom(resultType);
+  }
+
+  /// True if the server may keep the result, for a request that is asynchronous or repeated.
+  public boolean isStorable() {
+    return !isStream() && !resultType.isAnnotationPresent(Secret.class);
+  }
+
+  /// True if a request may carry an idempotency key. Other requests are harmless to repeat, or have
+  /// a result that cannot be kept.
+  public boolean acceptsKey() {
+    return isStorable() && audited() && !method.equals("GET");
+  }
+
   /// An operation without a permission. It cannot be completed until it has one.
   public record Route<Q extends Record>(String id, String method, String path, Class<Q> request) {
     /// @param summary one sentence for the OpenAPI document

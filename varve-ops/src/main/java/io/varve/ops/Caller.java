@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
+import io.varve.api.Channel;
 import io.varve.api.Permission;
 import io.varve.api.Role;
+import io.varve.api.audit.AuditRecord;
 import java.util.Set;
 
 /// Who makes a request.
@@ -10,18 +12,6 @@ import java.util.Set;
 /// @param name a user name, or the name of a token or a schedule
 /// @param pools the names of the pools that the caller is limited to; empty for no limit
 public record Caller(String name, Role role, Set<String> pools, Channel channel) {
-  /// How a request arrives.
-  public enum Channel {
-    /// A command that runs the operation in its own process.
-    COMMAND,
-    /// The server's Unix socket.
-    SOCKET,
-    /// The network, with a token.
-    NETWORK,
-    /// A schedule.
-    SCHEDULE
-  }
-
   public Caller {
     pools = Set.copyOf(pools);
   }
@@ -37,6 +27,13 @@ public record Caller(String name, Role role, Set<String> pools, Channel channel)
 
   public boolean sees(String pool) {
     return pools.isEmpty() || pools.contains(pool);
+  }
+
+  /// A caller who is limited to pools sees its own requests, and those that affect only its pools.
+  public boolean sees(AuditRecord record) {
+    return !isLimitedToPools()
+        || (record.channel() == channel && record.actor().equals(name))
+        || (!record.pools().isEmpty() && pools.containsAll(record.pools()));
   }
 
   /// A caller who is limited to pools never administers: a host path would reach other pools.

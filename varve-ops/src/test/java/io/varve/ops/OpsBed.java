@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
+import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Role;
@@ -18,7 +19,7 @@ import java.util.Set;
 
 /// An engine and a dispatcher on a temporary home, for tests of handlers.
 public final class OpsBed implements AutoCloseable {
-  public static final Caller ADMIN = Caller.trusted("ann", Caller.Channel.COMMAND);
+  public static final Caller ADMIN = Caller.trusted("ann", Channel.COMMAND);
 
   private final Path folder;
   private final Varve varve;
@@ -38,7 +39,7 @@ public final class OpsBed implements AutoCloseable {
 
   /// A caller with a token.
   public static Caller token(Role role, String... pools) {
-    return new Caller("bot", role, Set.of(pools), Caller.Channel.NETWORK);
+    return new Caller("bot", role, Set.of(pools), Channel.NETWORK);
   }
 
   public Varve varve() {

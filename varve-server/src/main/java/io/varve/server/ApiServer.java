@@ -1,24 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
+import io.varve.api.openapi.OpenApiOperations;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.Varve;
+import io.varve.engine.serve.DiskHost;
+import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.openapi.OpenApiDocument;
 import io.varve.server.api.Api;
+import io.varve.server.api.LegacyRoutes;
+import io.varve.server.api.WriterHandlers;
+import io.varve.server.auth.Authenticator;
+import io.varve.server.auth.TokenAuthenticator;
 import io.varve.server.client.ServeLink;
+import io.varve.server.disk.DiskService;
 import io.varve.server.http.HttpLimits;
 import io.varve.server.http.HttpListener;
 import io.varve.server.http.ListeningSocket;
+import io.varve.server.metrics.MetricsPage;
+import io.varve.server.request.TrackedRequests;
+import io.varve.server.tls.SelfSignedCertificate;
+import io.varve.server.tls.ServerCertificate;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// The sockets and listeners of the API.
+/// The API of a server: its sockets, its dispatcher, and a listener for each socket.
 final class ApiServer implements Closeable {
-  private final ListeningSocket socket;
-  private @Nullable HttpListener listener;
+  private static final Duration EXPIRY_WARNING = Duration.ofDays(30);
 
-  private ApiServer(ListeningSocket socket) {
-    this.socket = socket;
+  private final ServeOptions options;
+  private final InstantSource clock;
+  private final ListeningSocket local;
+  private final @Nullable ListeningSocket network;
+  private final List<HttpListener> listeners = new ArrayList<>();
+  private @Nullable TrackedRequests tracked;
+  private @Nullable URI url;
+
+  private ApiServer(
+      ServeOptions options, ListeningSocket local, @Nullable ListeningSocket network) {
+    this.options = options;
+    this.clock = options.clock();
+    this.local = local;
+    this.network = network;
   }
 
   /// Binds the sockets, which is quick. Call it before any disk is served; clients wait until
@@ -26,18 +60,81 @@ final class ApiServer implements Closeable {
   static ApiServer bind(ServeOptions options) throws IOException {
     Path file = options.folder().resolve(ServeLink.SOCKET);
     Files.deleteIfExists(file);
-    return new ApiServer(ListeningSocket.unix(file));
+    ListeningSocket local = ListeningSocket.unix(file);
+    HttpsOptions https = options.https();
+    if (https == null) {
+      return new ApiServer(options, local, null);
+    }
+    try {
+      return new ApiServer(options, local, ListeningSocket.tcp(https.address()));
+    } catch (IOException e) {
+      local.close();
+      throw new RefusedException(
+          ProblemCode.IO_ERROR,
+          "cannot listen on %s:%d: %s"
+              .formatted(
+                  https.address().getHostString(), https.address().getPort(), e.getMessage()),
+          "Give --https an address of this host and a free port.");
+    }
   }
 
   /// Starts to answer. Call it after the disk sockets are open, so that guests do not wait for it.
-  void start(Api api) throws IOException {
-    listener = HttpListener.start(socket, null, HttpLimits.DEFAULT, api);
+  void start(Varve varve, DiskService disks, LegacyRoutes legacy) throws IOException {
+    Dispatcher dispatcher =
+        new Dispatcher(
+            new Dispatcher.Environment(() -> varve, options.home(), clock, System.getenv()));
+    TrackedRequests requests =
+        new TrackedRequests(dispatcher, options.home(), clock, options.log());
+    tracked = requests;
+    WriterHandlers.register(dispatcher.handlers(), disks.writer());
+    requests.register(dispatcher.handlers());
+    dispatcher
+        .handlers()
+        .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));
+    MetricsPage metrics = new MetricsPage(dispatcher, disks, DiskHost.of(varve));
+    Function<Authenticator, Api> api = each -> new Api(each, dispatcher, requests, metrics, legacy);
+    listeners.add(
+        HttpListener.start(local, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
+    HttpsOptions https = options.https();
+    if (https != null && network != null) {
+      listen(
+          https, network, api.apply(new TokenAuthenticator(options.home(), clock, options.log())));
+    }
+  }
+
+  private void listen(HttpsOptions https, ListeningSocket socket, Api api) throws IOException {
+    Path given = https.certificate();
+    ServerCertificate certificate =
+        given == null
+            ? SelfSignedCertificate.in(
+                options.home().resolve("tls"), https.address(), clock.instant())
+            : ServerCertificate.read(given, Objects.requireNonNullElse(https.key(), given));
+    listeners.add(HttpListener.start(socket, certificate.context(), HttpLimits.DEFAULT, api));
+    String host = https.address().getHostString();
+    String authority = (host.contains(":") ? "[" + host + "]" : host) + ":" + socket.port();
+    url = URI.create("https://" + authority);
+    options.log().accept("listening on " + url);
+    options.log().accept("certificate: " + certificate.file());
+    options.log().accept("SHA-256 fingerprint: " + certificate.fingerprint());
+    // Not a reason to refuse: guests need the server, and pinned clients ignore the date.
+    if (certificate.expires().isBefore(clock.instant().plus(EXPIRY_WARNING))) {
+      options.log().accept("warning: the certificate is valid only until " + certificate.expires());
+    }
+  }
+
+  /// The address on the network; null without `--https`.
+  @Nullable URI url() {
+    return url;
   }
 
   @Override
   public void close() throws IOException {
-    try (socket) {
-      if (listener != null) {
+    try (local;
+        network) {
+      if (tracked != null) {
+        tracked.close();
+      }
+      for (HttpListener listener : listeners) {
         listener.close();
       }
     }

@@ -5,15 +5,14 @@ import io.varve.engine.Varve;
 import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
-import io.varve.ops.dispatch.Dispatcher;
-import io.varve.server.api.Api;
-import io.varve.server.api.WriterHandlers;
+import io.varve.server.api.LegacyRoutes;
 import io.varve.server.client.ServeLink;
 import io.varve.server.disk.DiskService;
 import io.varve.server.disk.ExportManager;
 import io.varve.server.frontend.NbdExports;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.GroupPrincipal;
@@ -108,12 +107,7 @@ public final class DiskServer implements Closeable {
                   .withConnections(MOST_CONNECTIONS),
               new NbdExports(disks));
       letIn(socket, options.group());
-      Dispatcher dispatcher =
-          new Dispatcher(
-              new Dispatcher.Environment(
-                  () -> varve, options.home(), options.clock(), System.getenv()));
-      WriterHandlers.register(dispatcher.handlers(), disks.writer());
-      api.start(new Api(varve, disks, commands, verbs, dispatcher));
+      api.start(varve, disks, new LegacyRoutes(commands));
       return new DiskServer(
           disks, nbd, api, socket, Upkeep.start(disks, verbs, options.log()), locks);
     } catch (IOException | RuntimeException e) {
@@ -167,6 +161,11 @@ public final class DiskServer implements Closeable {
   /// Runs the jobs that are due, without waiting for [Upkeep].
   void runJobs(Consumer<String> log) {
     disks.runJobs(log);
+  }
+
+  /// The address of the API on the network; null without `--https`.
+  public @Nullable URI url() {
+    return api.url();
   }
 
   /// Where NBD clients connect.

@@ -7,29 +7,39 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Where a server has its sockets and its notes.
+/// How a server is started.
 ///
-/// @param folder of the sockets; made where it is missing
-/// @param home folder of the catalog, which keeps what is served
-/// @param group of users whose programs may be NBD clients too, or null for none
-/// @param log hears a line for people about what happens
-/// @param words disks, pools and patterns that are served too, from the first client on
-/// @param clock for time-outs and audit records
+/// @param folder of the sockets; created if it is missing
+/// @param home the home directory
+/// @param group of users who may also be NBD clients, or null for none
+/// @param log receives messages for the administrator
+/// @param words disks, pools and patterns to export in addition to those exported before
+/// @param clock for timeouts, token expiry and audit records
+/// @param https null for no network access
 public record ServeOptions(
     Path folder,
     Path home,
     @Nullable String group,
     Consumer<String> log,
     List<String> words,
-    InstantSource clock) {
+    InstantSource clock,
+    @Nullable HttpsOptions https) {
 
-  /// With the system's clock.
+  public ServeOptions(
+      Path folder,
+      Path home,
+      @Nullable String group,
+      Consumer<String> log,
+      List<String> words,
+      InstantSource clock) {
+    this(folder, home, group, log, words, clock, null);
+  }
+
   public ServeOptions(
       Path folder, Path home, @Nullable String group, Consumer<String> log, List<String> words) {
     this(folder, home, group, log, words, InstantSource.system());
   }
 
-  /// For what was served before.
   public ServeOptions(Path folder, Path home, @Nullable String group, Consumer<String> log) {
     this(folder, home, group, log, List.of());
   }

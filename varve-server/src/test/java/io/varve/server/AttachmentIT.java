@@ -6,6 +6,7 @@ import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.export.DetachDisk;
 import io.varve.api.export.DetachedDisk;
@@ -206,7 +207,7 @@ class AttachmentIT {
   private static DetachedDisk detach(Varve engine, Path home) {
     return new Dispatcher(
             new Dispatcher.Environment(() -> engine, home, InstantSource.system(), Map.of()))
-        .client(Caller.trusted("test", Caller.Channel.COMMAND))
+        .client(Caller.trusted("test", Channel.COMMAND))
         .call(ExportOperations.DETACH, new DetachDisk("p", "a", true, null, false), Observer.NONE)
         .result();
   }

@@ -29,6 +29,10 @@ public final class CommandTree {
   /// Commands that speak of all others.
   private static final Set<String> WHOLE_TREE = Set.of("help", "completion");
 
+  /// The global options that take a value. The launcher has the same list.
+  static final Set<String> OPTIONS_WITH_VALUES =
+      Set.of("--home", "--server", "--fingerprint", "--ca");
+
   private CommandTree() {}
 
   private static Map<String, Supplier<Object>> commands() {
@@ -49,6 +53,9 @@ public final class CommandTree {
     commands.put("io", IoAction::new);
     commands.put("check", CheckAction::new);
     commands.put("doctor", DoctorAction::new);
+    commands.put("token", TokenGroup::new);
+    commands.put("audit", AuditAction::new);
+    commands.put("metrics", MetricsAction::new);
     commands.put("demo", DemoAction::new);
     commands.put("bench", BenchAction::new);
     commands.put("version", VersionAction::new);
@@ -144,7 +151,7 @@ public final class CommandTree {
   private static int firstWord(String[] arguments) {
     int at = 0;
     while (at < arguments.length && arguments[at].startsWith("-")) {
-      at += arguments[at].equals("--home") ? 2 : 1;
+      at += OPTIONS_WITH_VALUES.contains(arguments[at]) ? 2 : 1;
     }
     return at;
   }

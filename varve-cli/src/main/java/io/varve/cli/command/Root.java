@@ -113,6 +113,32 @@ final class Root {
       description = "print stack traces of errors (or set VARVE_DEBUG=1)")
   boolean debug;
 
+  @Option(
+      names = "--server",
+      paramLabel = "URL",
+      scope = ScopeType.INHERIT,
+      order = 910,
+      description =
+          "run on this server, with the token in $$VARVE_TOKEN; paths and sockets are then the"
+              + " server's (default: $$VARVE_SERVER)")
+  @Nullable String server;
+
+  @Option(
+      names = "--fingerprint",
+      paramLabel = "SHA256",
+      scope = ScopeType.INHERIT,
+      order = 911,
+      description = "trust only this server certificate (default: $$VARVE_FINGERPRINT)")
+  @Nullable String fingerprint;
+
+  @Option(
+      names = "--ca",
+      paramLabel = "FILE",
+      scope = ScopeType.INHERIT,
+      order = 912,
+      description = "trust the certificates in this local PEM file (default: $$VARVE_CA)")
+  @Nullable Path ca;
+
   /// A write to standard output has failed and was reported.
   boolean outputLost;
 
@@ -126,6 +152,12 @@ final class Root {
   Root(Terminal terminal, @Nullable Varve shared) {
     this.terminal = terminal;
     this.shared = shared;
+  }
+
+  /// True if commands run on a server. `--home` overrides `VARVE_SERVER`.
+  boolean isRemote() {
+    return server != null
+        || (home == null && shared == null && !terminal.variable("VARVE_SERVER").isEmpty());
   }
 
   Terminal terminal() {

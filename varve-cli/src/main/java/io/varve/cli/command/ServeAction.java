@@ -9,11 +9,13 @@ import io.varve.server.RunningVerbs;
 import io.varve.server.ServeOptions;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -22,8 +24,8 @@ import picocli.CommandLine.Parameters;
     name = "serve",
     description = {
       "Serves disks to VMs over NBD, and the HTTP API.",
-      "Runs until it is stopped, and listens only on unix sockets. Reads stay fast on long backing",
-      "chains. All other commands keep working, also on disks that a VM has open.",
+      "Runs until it is stopped. Without --https it listens only on Unix sockets. Reads stay fast",
+      "on long backing chains. All other commands keep working, also on disks that a VM has open.",
       "",
       "The server exports the disks that it exported before, and those that the arguments name: a",
       "disk, all disks of a pool, or those that match a pattern (* and ?). Use 'varve attach' and",
@@ -34,6 +36,7 @@ import picocli.CommandLine.Parameters;
       "  varve serve                # the disks attached before",
       "  varve serve main           # all disks of the pool main",
       "  varve serve 'main/web-*'",
+      "  varve serve --https 0.0.0.0:8443",
       "  systemctl enable --now varve-serve",
     })
 final class ServeAction extends Action {
@@ -57,15 +60,27 @@ final class ServeAction extends Action {
       description = "also let members of this group connect, such as libvirt-qemu")
   @Nullable String group;
 
+  @Mixin HttpsFlags https = new HttpsFlags();
+
   @Override
   void run(Session session) throws IOException, InterruptedException {
+    if (session.options().server != null) {
+      session.requireLocal();
+    }
     Path home = VarveHome.resolve(session.options().home, session.terminal().environment());
     Path sockets =
         folder != null
             ? folder.toAbsolutePath().normalize()
             : SocketFolder.choose(session.options().home, home, session.terminal().environment());
     ServeOptions options =
-        new ServeOptions(sockets, home, group, line -> log(session, line), words);
+        new ServeOptions(
+            sockets,
+            home,
+            group,
+            line -> log(session, line),
+            words,
+            InstantSource.system(),
+            https.options());
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch ended = new CountDownLatch(1);
     Thread hook = new Thread(() -> end(asked, ended));

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Channel;
 import io.varve.api.Client;
 import io.varve.api.Operation;
 import io.varve.api.Response;
 import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
+import io.varve.cli.UsageException;
 import io.varve.cli.text.ProgressLine;
 import io.varve.cli.text.Style;
 import io.varve.cli.text.Table;
@@ -59,6 +61,7 @@ final class Session implements AutoCloseable {
 
   /// The engine for the selected home, opened on the first call.
   Varve varve() {
+    requireLocal();
     Varve open = root.shared != null ? root.shared : varve;
     if (open == null) {
       open = EngineStart.open(root.home, terminal, this::progress);
@@ -81,14 +84,41 @@ final class Session implements AutoCloseable {
     observer.onEvent(listener);
   }
 
+  boolean isRemote() {
+    return root.isRemote();
+  }
+
+  /// Refuses a command that cannot work through a server.
+  void requireLocal() {
+    if (isRemote()) {
+      throw new UsageException(
+          "this command does not work through a server",
+          "run it on the server's host, without --server and VARVE_SERVER");
+    }
+  }
+
+  /// The absolute form of a path that the operation opens. A remote server does not know this
+  /// process's working directory, so a relative path is refused then.
+  String serverPath(Path path) {
+    if (isRemote() && !path.isAbsolute()) {
+      throw new UsageException(
+          "'" + path + "' is a relative path, but with a server all paths are the server's",
+          "give the absolute path on the server");
+    }
+    return path.toAbsolutePath().toString();
+  }
+
   private Client client() {
+    if (client == null && isRemote()) {
+      client = RemoteServer.connect(root);
+    }
     if (client == null) {
       Path home = VarveHome.resolve(root.home, terminal.environment());
       client =
           new Dispatcher(
                   new Dispatcher.Environment(
                       this::varve, home, terminal.clock(), terminal.environment()))
-              .client(Caller.trusted(System.getProperty("user.name", ""), Caller.Channel.COMMAND));
+              .client(Caller.trusted(System.getProperty("user.name", ""), Channel.COMMAND));
     }
     return client;
   }

@@ -3,6 +3,7 @@ package io.varve.ops.audit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.api.audit.AuditRecord;
 import io.varve.ops.json.ApiJson;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;

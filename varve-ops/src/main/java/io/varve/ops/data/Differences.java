@@ -2,6 +2,7 @@
 package io.varve.ops.data;
 
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.Download;
 import io.varve.api.Permission;
 import io.varve.api.data.ChangeKind;
@@ -22,7 +23,6 @@ import io.varve.engine.model.Buckets;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.DiffView;
 import io.varve.ops.Addresses;
-import io.varve.ops.Caller;
 import io.varve.ops.OperationContext;
 import io.varve.ops.dispatch.Authorization;
 import java.io.OutputStream;
@@ -112,7 +112,7 @@ final class Differences {
     States states = states(context.varve(), first, request.to(), request.full());
     Diffs diffs = context.varve().diffs();
     // An HTTP response cannot become an error once it has begun, so refuse now what can be refused.
-    if (context.caller().channel() != Caller.Channel.COMMAND) {
+    if (context.caller().channel() != Channel.COMMAND) {
       diffs.ranges(states.from(), states.to(), false, (_, _, _) -> {});
     }
     DiffSpec spec = new DiffSpec(request.compare(), !request.noChecksum(), request.baseChecksum());

@@ -2,6 +2,7 @@
 package io.varve.ops.data;
 
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.Download;
 import io.varve.api.data.ClearRange;
 import io.varve.api.data.ClearedRange;
@@ -12,7 +13,6 @@ import io.varve.api.data.WrittenRange;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskData;
 import io.varve.ops.Addresses;
-import io.varve.ops.Caller;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,7 +29,7 @@ final class DiskBytes {
     DiskAddress source = Addresses.of(request.pool(), request.disk(), request.snapshot());
     DiskData data = context.varve().data();
     // An HTTP response cannot become an error once it has begun, so refuse now what can be refused.
-    if (context.caller().channel() != Caller.Channel.COMMAND) {
+    if (context.caller().channel() != Channel.COMMAND) {
       data.read(
           source, request.offset(), Math.min(0, request.length()), OutputStream.nullOutputStream());
       long size = DiskMaps.size(context.varve(), source);

@@ -3,6 +3,7 @@ package io.varve.ops.dispatch;
 
 import io.varve.api.AdminOnly;
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.HostPath;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
@@ -28,7 +29,7 @@ public final class Authorization {
   /// Also checks the request's pool and its restricted fields.
   static <Q extends Record> void check(Caller caller, Operation<Q, ?> operation, Q request) {
     check(caller, operation);
-    if (caller.channel() == Caller.Channel.COMMAND) {
+    if (caller.channel() == Channel.COMMAND) {
       return;
     }
     if (RecordFields.value(request, "pool") instanceof String pool) {

@@ -63,6 +63,20 @@ public final class Dispatcher {
     };
   }
 
+  /// Refuses now what [#dispatch] would refuse, before a request is accepted for later.
+  ///
+  /// @throws ApiException if it is refused, which is audited
+  public <Q extends Record> void authorize(Operation<Q, ?> operation, Q request, Caller caller) {
+    try {
+      Authorization.check(caller, operation, request);
+    } catch (ApiException e) {
+      RequestContext context = new RequestContext(environment, audit, caller, Observer.NONE);
+      new RequestAudit(operation, request, UUID.randomUUID().toString(), context)
+          .ended(e.problem());
+      throw e;
+    }
+  }
+
   /// Authorizes and runs a request, and audits its start and its outcome.
   ///
   /// @param requestId connects the audit records of the request

@@ -2,6 +2,7 @@
 package io.varve.ops.dispatch;
 
 import io.varve.ops.Handlers;
+import io.varve.ops.audit.AuditHandlers;
 import io.varve.ops.clone.CloneHandlers;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.data.DataHandlers;
@@ -10,10 +11,12 @@ import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.files.FileHandlers;
 import io.varve.ops.job.JobHandlers;
+import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
+import io.varve.ops.token.TokenHandlers;
 
 /// The packages of handlers. Each is loaded on first use, so a command loads only its own.
 enum Feature {
@@ -28,6 +31,9 @@ enum Feature {
   SYSTEM,
   JOB,
   EXPORT,
+  AUDIT,
+  METRICS,
+  TOKEN,
   SNAPSHOT;
 
   void register(Handlers handlers) {
@@ -43,6 +49,9 @@ enum Feature {
       case SYSTEM -> SystemHandlers.register(handlers);
       case JOB -> JobHandlers.register(handlers);
       case EXPORT -> ExportHandlers.register(handlers);
+      case AUDIT -> AuditHandlers.register(handlers);
+      case METRICS -> MetricsCollector.register(handlers);
+      case TOKEN -> TokenHandlers.register(handlers);
       case SNAPSHOT -> SnapshotHandlers.register(handlers);
     }
   }

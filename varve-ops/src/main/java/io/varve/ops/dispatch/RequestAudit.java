@@ -3,8 +3,8 @@ package io.varve.ops.dispatch;
 
 import io.varve.api.Operation;
 import io.varve.api.Problem;
+import io.varve.api.audit.AuditRecord;
 import io.varve.engine.view.EngineViews;
-import io.varve.ops.audit.AuditRecord;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
 import java.util.List;

@@ -2,15 +2,16 @@
 package io.varve.ops.dispatch;
 
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.Problem;
+import io.varve.api.audit.AuditRecord;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.Caller;
 import io.varve.ops.OperationContext;
 import io.varve.ops.audit.AuditLog;
-import io.varve.ops.audit.AuditRecord;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -132,7 +133,7 @@ final class RequestContext implements OperationContext, ProgressListener {
             clock().instant(),
             UUID.randomUUID().toString(),
             schedule,
-            Caller.Channel.SCHEDULE,
+            Channel.SCHEDULE,
             action,
             subject,
             affected,

@@ -7,6 +7,8 @@ import io.varve.api.HostPath;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
 import io.varve.api.Role;
+import io.varve.api.audit.AuditRecord;
+import io.varve.api.audit.EventFeed;
 import io.varve.ops.Enums;
 import io.varve.ops.json.RecordFields;
 import java.lang.reflect.RecordComponent;
@@ -47,7 +49,9 @@ public final class OpenApiDocument {
         .put(
             "description",
             "Over HTTPS each request needs a bearer token, and `x-role` is the least role that an"
-                + " operation requires. The Unix socket needs no token.")
+                + " operation requires. The Unix socket needs no token. With the header"
+                + " `Prefer: respond-async`, an operation responds at once with status 202 and an"
+                + " `OperationStatus`.")
         .putObject("license")
         .put("name", "Apache-2.0")
         .put("identifier", "Apache-2.0");
@@ -106,6 +110,9 @@ public final class OpenApiDocument {
       if (variant.resultType() == Download.class) {
         ObjectNode bytes = Schemas.type("string").put("format", "binary");
         responses.set("200", response("The content", "application/octet-stream", bytes));
+      } else if (variant.resultType() == EventFeed.class) {
+        String text = "Server-sent events. The data of each unnamed event is an audit record.";
+        responses.set("200", response(text, "text/event-stream", schemas.of(AuditRecord.class)));
       } else {
         results
             .computeIfAbsent(variant.status(), _ -> new ArrayList<>())
@@ -115,8 +122,30 @@ public final class OpenApiDocument {
     results.forEach((status, choices) ->
         responses.set(
             status.toString(), response("Success", "application/json", Schemas.anyOf(choices))));
+    addHeaders(route, main);
     responses.putObject("default").put("$ref", "#/components/responses/problem");
     return route;
+  }
+
+  /// `Prefer: respond-async` and its 202 response are described once, in `info`. On each operation
+  /// they would make every result type of a generated client a union.
+  private static void addHeaders(ObjectNode route, Operation<?, ?> operation) {
+    if (operation.acceptsKey()) {
+      addHeader(route, "Idempotency-Key", "A retry with the same key gets the first outcome.");
+    }
+    if (operation.resultType() == EventFeed.class) {
+      addHeader(route, "Last-Event-ID", "Resumes the stream after this event.");
+    }
+  }
+
+  private static void addHeader(ObjectNode route, String name, String description) {
+    route
+        .withArrayProperty("parameters")
+        .addObject()
+        .put("name", name)
+        .put("in", "header")
+        .put("description", description)
+        .set("schema", Schemas.type("string"));
   }
 
   private void addRequest(ObjectNode route, Operation<?, ?> main, List<Operation<?, ?>> variants) {

@@ -3,7 +3,8 @@ package io.varve.ops.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.ops.Caller;
+import io.varve.api.Channel;
+import io.varve.api.audit.AuditRecord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,7 @@ class AuditLogTest {
         Instant.EPOCH,
         "r",
         "ann",
-        Caller.Channel.COMMAND,
+        Channel.COMMAND,
         "test",
         "s" + number,
         List.of(),

@@ -13,11 +13,11 @@ import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.Response;
 import io.varve.api.Role;
+import io.varve.api.audit.AuditRecord;
+import io.varve.api.audit.AuditRecord.Outcome;
 import io.varve.engine.model.PoolView;
 import io.varve.ops.Caller;
 import io.varve.ops.OpsBed;
-import io.varve.ops.audit.AuditRecord;
-import io.varve.ops.audit.AuditRecord.Outcome;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -92,8 +92,8 @@ class DispatcherTest {
         .containsExactly(
             tuple("ann", "main/web", List.of("main"), Outcome.STARTED),
             tuple("ann", "main/web", List.of("main"), Outcome.SUCCEEDED));
-    assertThat(audit().getLast().isVisibleTo(OpsBed.token(Role.VIEWER, "main"))).isTrue();
-    assertThat(audit().getLast().isVisibleTo(OpsBed.token(Role.VIEWER, "other"))).isFalse();
+    assertThat(OpsBed.token(Role.VIEWER, "main").sees(audit().getLast())).isTrue();
+    assertThat(OpsBed.token(Role.VIEWER, "other").sees(audit().getLast())).isFalse();
   }
 
   @Test

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.ApiException;
 import io.varve.api.Role;
+import io.varve.api.audit.AuditRecord;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.schedule.ListSchedules;
@@ -21,7 +22,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.ops.Caller;
 import io.varve.ops.OpsBed;
-import io.varve.ops.audit.AuditRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

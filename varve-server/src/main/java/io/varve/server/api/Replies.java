@@ -1,60 +1,112 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.api;
 
-import io.varve.server.Commands;
-import io.varve.server.client.JsonText;
+import io.varve.api.Download;
+import io.varve.api.Problem;
+import io.varve.api.Response;
+import io.varve.ops.json.ApiJson;
+import io.varve.server.auth.Login;
+import io.varve.server.http.HttpExchange;
+import io.varve.server.remote.ApiProtocol;
 import java.io.IOException;
-import java.util.Map;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
-/// Answers of commands as those of the API.
+/// Encodes results and problems as HTTP responses.
 final class Replies {
-  /// An exit code: the words were not understood.
-  private static final int USAGE = 2;
+  private static final String JSON = "application/json; charset=UTF-8";
+  private static final String PROBLEM = "application/problem+json; charset=UTF-8";
+
+  /// Proxies refuse a response with large headers.
+  private static final int WARNING_HEADER_BYTES = 3000;
+
+  /// How long a download may continue after its token is revoked.
+  private static final Duration BETWEEN_CHECKS = Duration.ofMillis(200);
 
   private Replies() {}
 
-  /// False for an error. Some commands answer by their code too, and print what they found.
-  static boolean isResult(Commands.Outcome outcome) {
-    return outcome.code() == 0 || outcome.err().isBlank();
+  static void result(HttpExchange exchange, int status, Response<?> response) throws IOException {
+    warn(exchange, response.warnings());
+    json(exchange, status, ApiJson.withWarnings(response.result(), response.warnings()));
   }
 
-  static Reply of(Commands.Outcome outcome, int good) throws IOException {
-    if (isResult(outcome)) {
-      return new Reply(good, "application/json", outcome.out(), Map.of());
+  static void json(HttpExchange exchange, int status, Object value) throws IOException {
+    exchange.send(status, JSON, (ApiJson.indented(value) + "\n").getBytes(StandardCharsets.UTF_8));
+  }
+
+  static void problem(HttpExchange exchange, Problem problem) throws IOException {
+    exchange.send(problem.status(), PROBLEM, bytes(problem));
+  }
+
+  static byte[] bytes(Problem problem) {
+    return (ApiJson.compact(problem) + "\n").getBytes(StandardCharsets.UTF_8);
+  }
+
+  /// Lists and downloads have no field for warnings, so every response has them in a header.
+  static void warn(HttpExchange exchange, List<String> warnings) {
+    StringJoiner header = new StringJoiner(",");
+    for (int i = 0; i < warnings.size(); i++) {
+      String encoded = ApiProtocol.encode(warnings.get(i));
+      if (header.length() + encoded.length() > WARNING_HEADER_BYTES) {
+        header.add(ApiProtocol.encode(warnings.size() - i + " further warnings are not shown"));
+        break;
+      }
+      header.add(encoded);
     }
-    Map<String, @Nullable Object> error = JsonText.object(outcome.err());
-    String code = String.valueOf(error.get("code"));
-    return Reply.problem(
-        status(outcome.code(), code),
-        code,
-        String.valueOf(error.get("message")),
-        error.get("cure") instanceof String cure ? cure : "");
-  }
-
-  private static int status(int exit, String code) {
-    if (code.endsWith("not-found")) {
-      return 404;
-    }
-    return switch (code) {
-      case "busy", "conflict", "in-use", "vm-runs", "held" -> 409;
-      case "no-space" -> 507;
-      case "internal", "out-of-memory" -> 500;
-      default -> code.endsWith("-exists") ? 409 : exit == USAGE ? 400 : 422;
-    };
-  }
-
-  /// What an outcome holds, as a value within another answer.
-  static @Nullable Object answer(Commands.Outcome outcome) {
-    String text = isResult(outcome) ? outcome.out() : outcome.err();
-    try {
-      return text.isBlank() ? null : JsonText.parse(text);
-    } catch (IOException _) {
-      return text;
+    if (header.length() > 0) {
+      exchange.setHeader(ApiProtocol.WARNINGS, header.toString());
     }
   }
 
-  static String internal(Throwable e) {
-    return JsonText.of(Map.of("code", "internal", "message", String.valueOf(e)));
+  /// Streams guest data, with headers that keep a browser from rendering it. The response begins
+  /// with the first byte, so an error before that is still reported as a problem.
+  static void download(HttpExchange exchange, Download download, Login login) throws IOException {
+    try (download) {
+      DownloadBody body = new DownloadBody(exchange, download.name(), login);
+      download.writeTo(body);
+      body.begun().close();
+    }
+  }
+
+  private static final class DownloadBody extends OutputStream {
+    private final HttpExchange exchange;
+    private final String name;
+    private final Login login;
+    private @Nullable OutputStream out;
+    private long checked = System.nanoTime();
+
+    DownloadBody(HttpExchange exchange, String name, Login login) {
+      this.exchange = exchange;
+      this.name = name;
+      this.login = login;
+    }
+
+    OutputStream begun() {
+      if (out == null) {
+        exchange
+            .setHeader("Content-Disposition", ApiProtocol.ATTACHMENT + ApiProtocol.encode(name))
+            .setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
+        out = exchange.stream(200, "application/octet-stream");
+      }
+      return out;
+    }
+
+    @Override
+    public void write(int one) throws IOException {
+      write(new byte[] {(byte) one}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      if (System.nanoTime() - checked > BETWEEN_CHECKS.toNanos()) {
+        login.check().run();
+        checked = System.nanoTime();
+      }
+      begun().write(bytes, offset, length);
+    }
   }
 }

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.token;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+import java.util.List;
+
+/// The operations on tokens.
+public final class TokenOperations {
+  public static final Operation<CreateToken, IssuedToken> CREATE =
+      Operation.post("createToken", "/tokens", CreateToken.class)
+          .requires(Permission.ADMINISTER, "Creates a bearer token")
+          .creates()
+          .returns(IssuedToken.class);
+
+  public static final Operation<ListTokens, List<Token>> LIST =
+      Operation.get("listTokens", "/tokens", ListTokens.class)
+          .requires(Permission.ADMINISTER, "Lists the tokens")
+          .returnsList(Token.class);
+
+  public static final Operation<RevokeToken, Token> REVOKE =
+      Operation.delete("revokeToken", "/tokens/{name}", RevokeToken.class)
+          .requires(Permission.ADMINISTER, "Revokes a token and ends its open streams")
+          .returns(Token.class);
+
+  private TokenOperations() {}
+}

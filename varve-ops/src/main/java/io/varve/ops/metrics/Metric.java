@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.metrics;
+
+import io.varve.api.metrics.Gauge;
+import java.util.List;
+import java.util.Locale;
+
+/// The gauges. `docs/guide/monitoring.md` lists them, and the alert rules use them.
+enum Metric {
+  POOL_UP("1 if the pool can be used."),
+  POOL_FREE_BYTES("Free space in the pool's file system."),
+  POOL_CAPACITY_BYTES("Size of the pool's file system."),
+  POOL_ALLOCATED_BYTES("Space that the pool's layers take."),
+  DISK_LAYERS("Depth of the disk's backing chain."),
+  DISK_DAMAGED("1 if the disk or one of its snapshots cannot be read."),
+  DISK_SNAPSHOTS("Snapshots of the disk."),
+  DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS("When the disk's newest snapshot was taken."),
+  SCHEDULE_FAILED("1 if the schedule cannot take snapshots, or its last attempt failed."),
+  SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS("When the schedule last succeeded."),
+  SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS("When the schedule is due; in the past if it is overdue."),
+  REPLICA_FAILED("1 if the last replication failed."),
+  REPLICA_FOLLOWED("1 if upkeep updates the replica."),
+  REPLICA_SNAPSHOTS_BEHIND("Snapshots that the replica lacks."),
+  REPLICA_UPDATED_TIMESTAMP_SECONDS("When the replica was last updated; 0 if never."),
+  JOBS("Jobs in each state, other than done and cancelled."),
+  COLLECTOR_FAILED("1 if some of this collector's series are missing because of an error.");
+
+  private final String help;
+
+  Metric(String help) {
+    this.help = help;
+  }
+
+  Gauge with(List<Gauge.Sample> samples) {
+    return new Gauge("varve_" + name().toLowerCase(Locale.ROOT), help, samples);
+  }
+}

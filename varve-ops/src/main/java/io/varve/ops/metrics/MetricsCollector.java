@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.metrics;
+
+import io.varve.api.metrics.Gauge;
+import io.varve.api.metrics.MetricsOperations;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.JobView;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
+import io.varve.engine.model.SnapshotView;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import java.io.File;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Measures the pools that a request sees. A part that fails does not hide the others.
+public final class MetricsCollector {
+  private final OperationContext context;
+  private final Varve varve;
+  private final Map<Metric, List<Gauge.Sample>> samples = new EnumMap<>(Metric.class);
+  private final Map<String, Boolean> failed = new TreeMap<>();
+
+  private MetricsCollector(OperationContext context) {
+    this.context = context;
+    this.varve = context.varve();
+  }
+
+  public static void register(Handlers handlers) {
+    handlers.add(MetricsOperations.READ, (_, context) -> new MetricsCollector(context).collect());
+  }
+
+  private List<Gauge> collect() {
+    for (PoolView pool : varve.pools().list()) {
+      pool(pool);
+      if (pool.problem() == null) {
+        attempt("disks", () -> varve.disks().list(pool.name()).forEach(this::disk));
+        attempt("jobs", () -> jobs(pool.name()));
+      }
+    }
+    attempt("schedules", this::schedules);
+    attempt("replicas", this::replicas);
+    failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
+    return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
+  }
+
+  private void attempt(String collector, Runnable work) {
+    failed.putIfAbsent(collector, false);
+    try {
+      work.run();
+    } catch (VarveException e) {
+      fail(collector, e.reason());
+    }
+  }
+
+  private void fail(String collector, String reason) {
+    failed.put(collector, true);
+    context.warn("metrics of " + collector + " are incomplete: " + reason);
+  }
+
+  private void pool(PoolView pool) {
+    Map<String, String> labels = Map.of("pool", pool.name());
+    add(Metric.POOL_UP, labels, pool.problem() == null);
+    if (pool.problem() == null) {
+      File folder = pool.path().toFile();
+      add(Metric.POOL_FREE_BYTES, labels, folder.getUsableSpace());
+      add(Metric.POOL_CAPACITY_BYTES, labels, folder.getTotalSpace());
+      add(Metric.POOL_ALLOCATED_BYTES, labels, pool.allocatedBytes());
+    }
+  }
+
+  /// `disk` and `name` mean the same as in the series of served disks.
+  private void disk(DiskView disk) {
+    Map<String, String> labels =
+        Map.of("pool", disk.pool(), "disk", disk.id().toString(), "name", disk.address());
+    List<SnapshotView> snapshots = new ArrayList<>();
+    if (disk.snapshots() > 0) {
+      DiskAddress address = DiskAddress.disk(disk.pool(), disk.name());
+      attempt("disks", () -> snapshots.addAll(varve.snapshots().list(address)));
+    }
+    add(Metric.DISK_LAYERS, labels, disk.depth());
+    add(Metric.DISK_SNAPSHOTS, labels, disk.snapshots());
+    add(
+        Metric.DISK_DAMAGED,
+        labels,
+        disk.problem() != null || snapshots.stream().anyMatch(each -> each.size() < 0));
+    if (!snapshots.isEmpty()) {
+      add(Metric.DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS, labels, snapshots.getLast().created());
+    }
+  }
+
+  private void jobs(String pool) {
+    List<JobView> jobs = varve.jobs().list(pool, true);
+    for (JobState state : EnumSet.complementOf(EnumSet.of(JobState.DONE, JobState.CANCELLED))) {
+      long count = jobs.stream().filter(job -> job.state() == state).count();
+      add(Metric.JOBS, Map.of("pool", pool, "state", Enums.word(state)), count);
+    }
+  }
+
+  private void schedules() {
+    varve.schedules().unreadable().forEach(reason -> fail("schedules", reason));
+    for (ScheduleView view : varve.schedules().list()) {
+      ScheduleSubject subject = view.schedule().subject();
+      Map<String, String> labels =
+          Map.of("kind", Enums.word(subject.kind()), "name", subject.name());
+      add(Metric.SCHEDULE_FAILED, labels, view.problem() != null);
+      add(Metric.SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS, labels, view.last());
+      add(Metric.SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS, labels, view.next());
+    }
+  }
+
+  private void replicas() {
+    for (CopyView copy : varve.copies().list((_, e) -> fail("replicas", e.reason()))) {
+      String pool = copy.disk().substring(0, Math.max(0, copy.disk().indexOf('/')));
+      Map<String, String> labels = Map.of("pool", pool, "name", copy.disk(), "to", copy.to());
+      add(Metric.REPLICA_FAILED, labels, copy.problem() != null);
+      add(Metric.REPLICA_FOLLOWED, labels, copy.following());
+      add(Metric.REPLICA_SNAPSHOTS_BEHIND, labels, copy.behind());
+      add(
+          Metric.REPLICA_UPDATED_TIMESTAMP_SECONDS,
+          labels,
+          Objects.requireNonNullElse(copy.last(), Instant.EPOCH));
+    }
+  }
+
+  private void add(Metric metric, Map<String, String> labels, boolean value) {
+    add(metric, labels, value ? 1 : 0);
+  }
+
+  private void add(Metric metric, Map<String, String> labels, @Nullable Instant time) {
+    if (time != null) {
+      add(metric, labels, time.getEpochSecond());
+    }
+  }
+
+  private void add(Metric metric, Map<String, String> labels, long value) {
+    samples
+        .computeIfAbsent(metric, _ -> new ArrayList<>())
+        .add(new Gauge.Sample(new TreeMap<>(labels), (double) value));
+  }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.auth;
+
+import io.varve.api.Channel;
+import io.varve.ops.Caller;
+import io.varve.server.http.HttpExchange;
+
+/// Identifies the caller of a request. Thread-safe.
+@FunctionalInterface
+public interface Authenticator {
+  /// @throws ApiException with the status 401 or 429
+  Login authenticate(HttpExchange exchange);
+
+  /// For the Unix socket, which admits only the server's user and root.
+  static Authenticator unixSocket() {
+    Caller caller = Caller.trusted(System.getProperty("user.name", ""), Channel.SOCKET);
+    return _ -> new Login(caller, () -> {}, () -> {});
+  }
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.metrics;
+
+import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
+import io.prometheus.metrics.model.snapshots.CounterSnapshot;
+import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
+import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
+import io.prometheus.metrics.model.snapshots.HistogramSnapshot.HistogramDataPointSnapshot;
+import io.prometheus.metrics.model.snapshots.Labels;
+import io.prometheus.metrics.model.snapshots.MetricSnapshot;
+import io.varve.api.Observer;
+import io.varve.api.metrics.Gauge;
+import io.varve.api.metrics.MetricsOperations;
+import io.varve.api.metrics.ReadMetrics;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.vm.ServingWriter;
+import io.varve.ops.Caller;
+import io.varve.ops.Enums;
+import io.varve.ops.dispatch.Dispatcher;
+import io.varve.server.disk.DiskMeter;
+import io.varve.server.disk.DiskMeter.Request;
+import io.varve.server.disk.DiskService;
+import io.varve.server.disk.Histogram;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/// `/metrics`: what `varve metrics` prints, and the series of served disks. Those are labelled with
+/// the disk's ID, which survives a rename; `varve_disk_info` has the name.
+public final class MetricsPage {
+  private static final double NANOS = 1e9;
+
+  private final Dispatcher dispatcher;
+  private final DiskService served;
+  private final DiskHost host;
+
+  public MetricsPage(Dispatcher dispatcher, DiskService served, DiskHost host) {
+    this.dispatcher = dispatcher;
+    this.served = served;
+    this.host = host;
+  }
+
+  /// The series of the pools that the caller sees.
+  public String text(Caller caller) throws IOException {
+    List<Gauge> gauges =
+        new ArrayList<>(
+            dispatcher
+                .client(caller)
+                .call(MetricsOperations.READ, new ReadMetrics(), Observer.NONE)
+                .result());
+    gauges.add(backlog(gauges));
+    Map<String, String> names = new HashMap<>();
+    for (DiskHost.Known disk : served.named()) {
+      if (caller.sees(String.valueOf(disk.address().pool()))) {
+        names.put(disk.key(), disk.address().toString());
+      }
+    }
+    gauges.addAll(gauges(names));
+    Map<String, DiskMeter> meters = new HashMap<>(served.meters());
+    meters.keySet().retainAll(names.keySet());
+    return PrometheusText.of(
+        gauges,
+        List.of(
+            bytes("varve_disk_read_bytes", "Read by clients.", meters, Request.READ),
+            bytes("varve_disk_written_bytes", "Written by clients.", meters, Request.WRITE),
+            latencies(meters),
+            pauses(meters)));
+  }
+
+  /// One sample for each pool that the caller sees.
+  private Gauge backlog(List<Gauge> gauges) {
+    Map<String, Long> bytes = host.backlog();
+    return new Gauge(
+        "varve_merge_backlog_bytes",
+        "Data that jobs have yet to move.",
+        gauges.stream()
+            .filter(gauge -> gauge.name().equals("varve_pool_up"))
+            .flatMap(gauge -> gauge.samples().stream())
+            .map(pool ->
+                new Gauge.Sample(
+                    pool.labels(), bytes.getOrDefault(pool.labels().get("pool"), 0L).doubleValue()))
+            .toList());
+  }
+
+  /// @param visible the addresses of the disks that the caller sees, by key
+  private List<Gauge> gauges(Map<String, String> visible) {
+    List<Gauge.Sample> names = new ArrayList<>();
+    visible.forEach(
+        (key, name) -> names.add(new Gauge.Sample(Map.of("disk", key, "name", name), 1)));
+    List<Gauge.Sample> layers = new ArrayList<>();
+    List<Gauge.Sample> clients = new ArrayList<>();
+    for (ServingWriter.Export open : served.openDisks()) {
+      String key = open.disk().device();
+      if (visible.containsKey(key)) {
+        layers.add(new Gauge.Sample(Map.of("disk", key), open.layers()));
+        clients.add(new Gauge.Sample(Map.of("disk", key), open.clients()));
+      }
+    }
+    return List.of(
+        new Gauge("varve_disk_info", "A disk that is attached, or has had a client.", names),
+        new Gauge("varve_disk_chain_depth", "Layers of an open disk.", layers),
+        new Gauge("varve_disk_clients", "Connections to an open disk.", clients));
+  }
+
+  private static MetricSnapshot bytes(
+      String name, String help, Map<String, DiskMeter> meters, Request request) {
+    CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
+    meters.forEach((disk, meter) ->
+        counter.dataPoint(
+            CounterDataPointSnapshot.builder()
+                .labels(Labels.of("disk", disk))
+                .value((double) meter.bytes(request))
+                .build()));
+    return counter.build();
+  }
+
+  private static MetricSnapshot latencies(Map<String, DiskMeter> meters) {
+    HistogramSnapshot.Builder histogram =
+        HistogramSnapshot.builder()
+            .name("varve_disk_request_duration_seconds")
+            .help("Request latency.");
+    meters.forEach((disk, meter) -> {
+      for (Request request : Request.values()) {
+        histogram.dataPoint(
+            point(Labels.of("disk", disk, "op", Enums.word(request)), meter.requests(request)));
+      }
+    });
+    return histogram.build();
+  }
+
+  private static MetricSnapshot pauses(Map<String, DiskMeter> meters) {
+    HistogramSnapshot.Builder histogram =
+        HistogramSnapshot.builder()
+            .name("varve_vm_pause_seconds")
+            .help("The longest request that completed during each snapshot.");
+    meters.forEach(
+        (disk, meter) -> histogram.dataPoint(point(Labels.of("disk", disk), meter.pauses())));
+    return histogram.build();
+  }
+
+  private static HistogramDataPointSnapshot point(Labels labels, Histogram durations) {
+    double[] bounds = new double[durations.classes()];
+    long[] counts = new long[bounds.length];
+    for (int i = 0; i < bounds.length; i++) {
+      bounds[i] = i == bounds.length - 1 ? Double.POSITIVE_INFINITY : durations.bound(i) / NANOS;
+      counts[i] = durations.count(i);
+    }
+    return HistogramDataPointSnapshot.builder()
+        .labels(labels)
+        .classicHistogramBuckets(ClassicHistogramBuckets.of(bounds, counts))
+        .sum(durations.sum() / NANOS)
+        .build();
+  }
+}
