@@ -6,8 +6,8 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
-import io.varve.engine.internal.lifecycle.ClockWatch;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -233,7 +233,7 @@ class UpkeepFileMigrationTest {
 
     bed.changeRows(tx ->
         assertThat(ClockRow.of(tx, tx.pools().getFirst().id()).upkeep().jumps())
-            .extracting(ClockWatch.Jump::waited)
+            .extracting(ClockJumps.Jump::waited)
             .containsExactly(Duration.ofHours(12), Duration.ofMinutes(1)));
   }
 

@@ -82,7 +82,7 @@ class LayeringTest {
           ".doctor",
           ".diff",
           ".schedule",
-          ".copies",
+          ".replication",
           ".upgrade",
           ".legacy",
           ".service");

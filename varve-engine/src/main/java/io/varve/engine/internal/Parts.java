@@ -60,7 +60,7 @@ import io.varve.engine.internal.vm.ChainRefresh;
 import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.internal.vm.Runners;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import java.util.List;
 
 /// The engine's parts, put together once.
@@ -125,7 +125,7 @@ public record Parts(
   private static Parts of(
       Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
-    Runners runners = new Runners(new VmBook(context), new OwnFiles(context), writers);
+    Runners runners = new Runners(new VmRegistry(context), new OwnFiles(context), writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, runners);
     JobRunner jobs =

@@ -11,7 +11,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
@@ -44,7 +44,7 @@ final class VmDoctor {
   }
 
   void run() throws IOException {
-    for (VmBook.Entry entry : parts.runners().book().all()) {
+    for (VmRegistry.Entry entry : parts.runners().registry().all()) {
       if (!entry.hasDefinition()) {
         continue;
       }
@@ -71,14 +71,14 @@ final class VmDoctor {
     }
   }
 
-  private boolean hadDiskHere(VmBook.Entry entry) {
+  private boolean hadDiskHere(VmRegistry.Entry entry) {
     return parts.context().read(tx -> tx.disksOfPool(site.row().id())).stream()
-        .anyMatch(disk -> parts.runners().book().had(entry, disk.id()));
+        .anyMatch(disk -> parts.runners().registry().had(entry, disk.id()));
   }
 
   /// @param saved null unless saved memory depends on this file
   private void check(
-      VmBook.Entry entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
+      VmRegistry.Entry entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
       throws IOException {
     VmDisk device = reference.disk();
     Path file = device.file();
@@ -100,7 +100,7 @@ final class VmDoctor {
             "DISK");
       } else if (!exists
           && device.writable()
-          && (entry.lastSeen().isEmpty() || hadDiskHere(entry))) {
+          && (entry.recordedDisks().isEmpty() || hadDiskHere(entry))) {
         // It may have been adopted while the VM was not registered.
         report(saved, reference, subject + " names a file that is missing", "DISK");
       }
@@ -124,8 +124,8 @@ final class VmDoctor {
     // After a promote, a frozen layer belongs to another disk than the one that wrote it.
     boolean sameDisk =
         wanted.id().equals(layer.id())
-            || entry.lastSeen().isEmpty()
-            || parts.runners().book().had(entry, disk.id());
+            || entry.recordedDisks().isEmpty()
+            || parts.runners().registry().had(entry, disk.id());
     Path target = site.file(wanted);
     if (sameDisk && Files.exists(target) && (saved == null || isUnchanged(wanted, layer))) {
       found.mend(

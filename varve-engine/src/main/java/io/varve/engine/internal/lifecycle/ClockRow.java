@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param trashDoubtedSince when an undelete period was first found to have ended suspiciously long
 ///   ago; null if none has
-public record ClockRow(ClockWatch upkeep, @Nullable Instant trashDoubtedSince) {
+public record ClockRow(ClockJumps upkeep, @Nullable Instant trashDoubtedSince) {
   private static final String KEY = "pool";
 
   private static final RowType<ClockRow> ROWS =
@@ -27,16 +27,16 @@ public record ClockRow(ClockWatch upkeep, @Nullable Instant trashDoubtedSince) {
                   .number(StoredValues.millis(row.trashDoubtedSince)),
           in ->
               new ClockRow(
-                  new ClockWatch(
+                  new ClockJumps(
                       StoredValues.time(in.numberOrNull()),
                       in.texts().stream().map(ClockRow::jump).toList()),
                   StoredValues.time(in.numberOrNull())));
 
   public static ClockRow of(CatalogTx tx, UUID pool) {
-    return ROWS.in(tx, pool).get(KEY).orElse(new ClockRow(new ClockWatch(null, List.of()), null));
+    return ROWS.in(tx, pool).get(KEY).orElse(new ClockRow(new ClockJumps(null, List.of()), null));
   }
 
-  public ClockRow withUpkeep(ClockWatch clock) {
+  public ClockRow withUpkeep(ClockJumps clock) {
     return new ClockRow(clock, trashDoubtedSince);
   }
 
@@ -48,7 +48,7 @@ public record ClockRow(ClockWatch upkeep, @Nullable Instant trashDoubtedSince) {
     ROWS.in(tx, pool).put(this);
   }
 
-  private static String encode(ClockWatch.Jump jump) {
+  private static String encode(ClockJumps.Jump jump) {
     return jump.from().toEpochMilli()
         + " "
         + jump.to().toEpochMilli()
@@ -56,12 +56,12 @@ public record ClockRow(ClockWatch upkeep, @Nullable Instant trashDoubtedSince) {
         + jump.waited().toMillis();
   }
 
-  private static ClockWatch.Jump jump(String text) {
+  private static ClockJumps.Jump jump(String text) {
     long[] millis = Arrays.stream(text.split(" ", -1)).mapToLong(Long::parseLong).toArray();
     if (millis.length < 3) {
       throw new IllegalArgumentException("a clock jump needs three numbers");
     }
-    return new ClockWatch.Jump(
+    return new ClockJumps.Jump(
         Instant.ofEpochMilli(millis[0]),
         Instant.ofEpochMilli(millis[1]),
         Duration.ofMillis(millis[2]));

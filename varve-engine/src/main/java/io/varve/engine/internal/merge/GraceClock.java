@@ -2,8 +2,8 @@
 package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.DeletedRow;
+import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
-import io.varve.engine.internal.lifecycle.ClockWatch;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import java.time.Duration;
@@ -37,7 +37,7 @@ final class GraceClock {
             .anyMatch(row -> Instant.ofEpochMilli(row.untilMillis()).plus(DOUBT).isBefore(now));
     ClockRow stored = context.read(tx -> ClockRow.of(tx, pool));
     Instant since = stored.trashDoubtedSince();
-    ClockWatch clock = stored.upkeep();
+    ClockJumps clock = stored.upkeep();
     boolean jumped =
         rows.stream()
             .map(row -> Instant.ofEpochMilli(row.untilMillis()))

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.lifecycle.ClockWatch;
+import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -34,10 +34,10 @@ final class Retention {
   private final Context context;
   private final EngineServices services;
 
-  private final Units units;
+  private final ScheduleAssignments units;
   private final ZoneId zone;
 
-  Retention(Context context, EngineServices services, Units units) {
+  Retention(Context context, EngineServices services, ScheduleAssignments units) {
     this.context = context;
     this.services = services;
 
@@ -46,14 +46,14 @@ final class Retention {
   }
 
   /// The snapshots of a disk that the unit's schedule may delete.
-  List<Shown> managed(Unit unit, Resolver.Found disk) {
-    return Shown.scheduled(context, services, disk).stream()
+  List<RetentionCandidate> managed(ScheduleTarget unit, Resolver.Found disk) {
+    return RetentionCandidate.scheduled(context, services, disk).stream()
         .filter(each -> manages(unit, each.remark().mark().vm()))
         .toList();
   }
 
   /// @param owner the VM that the snapshot records; empty for none
-  private boolean manages(Unit unit, String owner) {
+  private boolean manages(ScheduleTarget unit, String owner) {
     return switch (unit.schedule().subject().kind()) {
       case DISK -> true;
       case VM ->
@@ -66,20 +66,20 @@ final class Retention {
   }
 
   /// Records the VM in the snapshots that its schedule manages.
-  void claim(Unit unit) {
+  void claim(ScheduleTarget unit) {
     if (!unit.is(Kind.VM)) {
       return;
     }
     String vm = unit.schedule().subject().name();
     for (Resolver.Found disk : unit.disks()) {
-      List<Shown> unclaimed =
+      List<RetentionCandidate> unclaimed =
           managed(unit, disk).stream()
               .filter(each -> !each.remark().mark().vm().equals(vm))
               .toList();
       if (!unclaimed.isEmpty()) {
         context.write(tx -> {
           RowTable<RemarkRow> remarks = RemarkRow.ROWS.in(tx, disk.disk().pool());
-          for (Shown each : unclaimed) {
+          for (RetentionCandidate each : unclaimed) {
             remarks
                 .get(each.id())
                 .ifPresent(row -> remarks.put(row.withMark(row.mark().withVm(vm))));
@@ -91,7 +91,7 @@ final class Retention {
 
   /// The rules that apply to a unit. If the disks of a VM are not known and no snapshot records the
   /// VM, any disk without a nearer schedule may be one of them, so its rule applies too.
-  List<Keep> rules(Unit unit) {
+  List<Keep> rules(ScheduleTarget unit) {
     List<Keep> rules = new ArrayList<>(List.of(unit.schedule().keep()));
     for (Map.Entry<String, Keep> vm : units.withoutDisks().entrySet()) {
       if (unit.is(Kind.POOL) && !hasClaims(vm.getKey())) {
@@ -112,35 +112,39 @@ final class Retention {
   }
 
   /// The jumps of the clock that are long enough to matter for a schedule.
-  static List<ClockWatch.Jump> jumps(ClockWatch clock, Cadence every) {
+  static List<ClockJumps.Jump> jumps(ClockJumps clock, Cadence every) {
     Duration periods = period(every).multipliedBy(PERIODS);
-    Duration limit = periods.compareTo(ClockWatch.DAILY) < 0 ? periods : ClockWatch.DAILY;
+    Duration limit = periods.compareTo(ClockJumps.DAILY) < 0 ? periods : ClockJumps.DAILY;
     return clock.jumps().stream().filter(jump -> jump.length().compareTo(limit) > 0).toList();
   }
 
   /// The ids of the snapshots that none of the rules keeps.
   ///
   /// @param all in the order in which they were taken
-  Set<UUID> expendable(List<Shown> all, List<Keep> rules, Cadence every, Instant now) {
-    List<Shown> present = all.stream().filter(each -> !each.taken().isAfter(now)).toList();
-    Map<Shown, Instant> ordered = ordered(present, every);
-    Set<Shown> expendable = new HashSet<>(present);
+  Set<UUID> expendable(List<RetentionCandidate> all, List<Keep> rules, Cadence every, Instant now) {
+    List<RetentionCandidate> present =
+        all.stream().filter(each -> !each.taken().isAfter(now)).toList();
+    Map<RetentionCandidate, Instant> ordered = ordered(present, every);
+    Set<RetentionCandidate> expendable = new HashSet<>(present);
     for (Keep rule : rules) {
-      expendable.retainAll(new HashSet<>(rule.past(present, Shown::taken, now, zone)));
+      expendable.retainAll(new HashSet<>(rule.past(present, RetentionCandidate::taken, now, zone)));
       expendable.retainAll(
           new HashSet<>(
               rule.past(
                   present, each -> ordered.getOrDefault(each, each.taken()), Instant.MAX, zone)));
     }
-    return expendable.stream().map(Shown::id).collect(Collectors.toCollection(HashSet::new));
+    return expendable.stream()
+        .map(RetentionCandidate::id)
+        .collect(Collectors.toCollection(HashSet::new));
   }
 
   /// A snapshot that was taken while the clock was behind looks older than it is. Here it gets the
   /// time of its predecessor plus one period.
-  private static Map<Shown, Instant> ordered(List<Shown> all, Cadence every) {
-    Map<Shown, Instant> times = new HashMap<>();
+  private static Map<RetentionCandidate, Instant> ordered(
+      List<RetentionCandidate> all, Cadence every) {
+    Map<RetentionCandidate, Instant> times = new HashMap<>();
     Instant time = Instant.MIN;
-    for (Shown each : all) {
+    for (RetentionCandidate each : all) {
       time = each.taken().isBefore(time) ? time.plus(period(every)) : each.taken();
       times.put(each, time);
     }

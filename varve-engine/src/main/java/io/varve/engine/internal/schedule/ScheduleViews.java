@@ -5,7 +5,7 @@ import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleView;
 import java.time.Instant;
@@ -18,16 +18,16 @@ import org.jspecify.annotations.Nullable;
 final class ScheduleViews {
   private final Context context;
   private final EngineServices services;
-  private final VmBook vms;
+  private final VmRegistry vms;
 
-  ScheduleViews(Context context, EngineServices services, VmBook vms) {
+  ScheduleViews(Context context, EngineServices services, VmRegistry vms) {
     this.context = context;
     this.services = services;
     this.vms = vms;
   }
 
   List<ScheduleView> all() {
-    Units units = Units.resolve(context, vms, services.vms());
+    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
     List<Schedule> schedules = new ArrayList<>(units.schedules());
     schedules.sort(
         Comparator.comparing((Schedule each) -> each.subject().kind())
@@ -39,24 +39,24 @@ final class ScheduleViews {
     return views;
   }
 
-  private ScheduleView view(Schedule schedule, Units units) {
+  private ScheduleView view(Schedule schedule, ScheduleAssignments units) {
     Instant now = context.config().clock().instant();
     int disks = 0;
     int snapshots = 0;
     int used = -1;
     Instant last = null;
     Instant next = null;
-    for (Unit unit : units.all()) {
+    for (ScheduleTarget unit : units.all()) {
       if (!unit.schedule().subject().equals(schedule.subject())) {
         continue;
       }
       for (Resolver.Found disk : unit.disks()) {
         Instant ran = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
         disks++;
-        snapshots += Shown.scheduled(context, services, disk).size();
-        used = Math.max(used, StoreUse.percent(disk.site().root()));
+        snapshots += RetentionCandidate.scheduled(context, services, disk).size();
+        used = Math.max(used, FileSystemUsage.percent(disk.site().root()));
         last = later(last, ran);
-        Instant due = TakeDue.next(unit, ran, now, context.config().zone());
+        Instant due = ScheduledSnapshots.next(unit, ran, now, context.config().zone());
         Instant sure = due == null ? now : due;
         next = next == null || sure.isBefore(next) ? sure : next;
       }
@@ -68,7 +68,7 @@ final class ScheduleViews {
             : disks == 0
                 ? units.problems().stream()
                     .filter(each -> each.subject().equals(schedule.subject().toString()))
-                    .map(Units.Problem::text)
+                    .map(ScheduleAssignments.Problem::text)
                     .findFirst()
                     .orElse("it applies to no disk")
                 : full ? "its pool is %d%% full: no snapshots are taken".formatted(used) : null;

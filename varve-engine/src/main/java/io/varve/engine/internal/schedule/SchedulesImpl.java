@@ -16,7 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -43,18 +43,18 @@ public final class SchedulesImpl implements Schedules {
   private final Context context;
   private final EngineServices services;
   private final Resolver resolver;
-  private final VmBook vms;
+  private final VmRegistry vms;
 
   public SchedulesImpl(Context context, EngineServices services) {
     this.context = context;
     this.services = services;
     this.resolver = new Resolver(context);
-    this.vms = new VmBook(context);
+    this.vms = new VmRegistry(context);
   }
 
   @Override
   public ScheduleSubject subject(String name) {
-    return Problems.guard(() -> new Subjects(context, services).find(name));
+    return Problems.guard(() -> new SubjectResolver(context, services).find(name));
   }
 
   /// The pool and the key of a [ScheduleRow].
@@ -133,7 +133,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public Set<String> dailyDisks() {
     return Problems.guard(() ->
-        Units.resolve(context, vms, services.vms()).all().stream()
+        ScheduleAssignments.resolve(context, vms, services.vms()).all().stream()
             .filter(unit -> !unit.schedule().keep().isNone())
             .filter(unit ->
                 Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
@@ -145,7 +145,7 @@ public final class SchedulesImpl implements Schedules {
   /// Turns the snapshots of a schedule into manual ones.
   private void release(ScheduleSubject subject) {
 
-    Units units = Units.resolve(context, vms, services.vms());
+    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
     Retention retention = new Retention(context, services, units);
     boolean vm = subject.kind() == ScheduleSubject.Kind.VM;
     boolean untraceable =
@@ -157,7 +157,7 @@ public final class SchedulesImpl implements Schedules {
     if (subject.kind() == ScheduleSubject.Kind.DISK) {
       disks.add(key(subject).subject);
     }
-    for (Unit unit : units.all()) {
+    for (ScheduleTarget unit : units.all()) {
       Schedule schedule = unit.schedule();
       for (Resolver.Found disk : unit.disks()) {
         if (schedule.subject().equals(subject)) {
@@ -194,7 +194,7 @@ public final class SchedulesImpl implements Schedules {
   @Override
   public List<String> unreadable() {
     return Problems.guard(() -> {
-      Units units = Units.resolve(context, vms, services.vms());
+      ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
       Set<String> listed = new HashSet<>();
       units.schedules().forEach(each -> listed.add(each.subject().toString()));
       return units.problems().stream()
@@ -214,7 +214,7 @@ public final class SchedulesImpl implements Schedules {
     Problems.guard(() -> {
       PoolSite only = pool == null ? null : resolver.pool(pool);
 
-      new UpkeepRun(context, services, vms, new Events(heard), dryRun).run(only);
+      new UpkeepRun(context, services, vms, new UpkeepReporter(heard), dryRun).run(only);
       return true;
     });
   }

@@ -3,8 +3,8 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
-import io.varve.engine.internal.lifecycle.ClockWatch;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
@@ -13,7 +13,7 @@ import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
@@ -42,22 +42,27 @@ final class UpkeepRun {
 
   private final Context context;
   private final EngineServices services;
-  private final VmBook vms;
-  private final TakeDue take;
-  private final DeletePast delete;
-  private final Events events;
+  private final VmRegistry vms;
+  private final ScheduledSnapshots take;
+  private final SnapshotPruner delete;
+  private final UpkeepReporter events;
   private final boolean dryRun;
   private final List<PoolLocks.Held> locks = new ArrayList<>();
 
   /// Of the pools that this run has locked, by pool id.
-  private final Map<UUID, ClockWatch> clocks = new LinkedHashMap<>();
+  private final Map<UUID, ClockJumps> clocks = new LinkedHashMap<>();
 
-  UpkeepRun(Context context, EngineServices services, VmBook vms, Events events, boolean dryRun) {
+  UpkeepRun(
+      Context context,
+      EngineServices services,
+      VmRegistry vms,
+      UpkeepReporter events,
+      boolean dryRun) {
     this.context = context;
     this.services = services;
     this.vms = vms;
-    this.take = new TakeDue(context, services, events);
-    this.delete = new DeletePast(context, services, events, dryRun);
+    this.take = new ScheduledSnapshots(context, services, events);
+    this.delete = new SnapshotPruner(context, services, events, dryRun);
     this.events = events;
     this.dryRun = dryRun;
   }
@@ -68,8 +73,8 @@ final class UpkeepRun {
     if (!dryRun) {
       events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
     }
-    Units units = Units.resolve(context, vms, services.vms());
-    for (Units.Problem problem : units.problems()) {
+    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+    for (ScheduleAssignments.Problem problem : units.problems()) {
       if (only == null
           || problem.pools().isEmpty()
           || problem.pools().contains(only.row().name())) {
@@ -80,7 +85,7 @@ final class UpkeepRun {
       events.attempt("VMs", "a managed save was not repaired", services.vms()::repairManagedSaves);
     }
 
-    List<Unit> selected =
+    List<ScheduleTarget> selected =
         units.all().stream()
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))
             .toList();
@@ -117,9 +122,9 @@ final class UpkeepRun {
     }
     UUID pool = site.row().id();
     Instant now = Instant.ofEpochMilli(context.now());
-    ClockWatch clock =
+    ClockJumps clock =
         context.read(tx -> {
-          ClockWatch stored = ClockRow.of(tx, pool).upkeep();
+          ClockJumps stored = ClockRow.of(tx, pool).upkeep();
           return (stored.last() == null ? stored.orSince(lastKnownTime(tx, pool, now)) : stored)
               .at(now);
         });
@@ -174,9 +179,9 @@ final class UpkeepRun {
         .orElse(null);
   }
 
-  private List<Unit> withOpenPools(List<Unit> units) {
-    List<Unit> open = new ArrayList<>();
-    for (Unit unit : units) {
+  private List<ScheduleTarget> withOpenPools(List<ScheduleTarget> units) {
+    List<ScheduleTarget> open = new ArrayList<>();
+    for (ScheduleTarget unit : units) {
       if (unit.disks().stream().allMatch(disk -> clocks.containsKey(disk.site().row().id()))) {
         open.add(unit);
       } else if (unit.isVm()) {
@@ -188,10 +193,10 @@ final class UpkeepRun {
 
   /// Leaves the VMs that this home cannot reach to the home that registered them, for as long as
   /// that one keeps up. After that, this run tries and reports what it needs.
-  private List<Unit> ofThisHome(List<Unit> units) throws IOException {
+  private List<ScheduleTarget> ofThisHome(List<ScheduleTarget> units) throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());
-    List<Unit> own = new ArrayList<>();
-    for (Unit unit : units) {
+    List<ScheduleTarget> own = new ArrayList<>();
+    for (ScheduleTarget unit : units) {
       VmView vm = unit.vm();
       if (vm == null || vms.find(vm.name()).isPresent() || take.isOverdue(unit, now)) {
         own.add(unit);
@@ -201,17 +206,17 @@ final class UpkeepRun {
             unit.label(),
             List.of(),
             "left to the home that registered VM '%s'. %s"
-                .formatted(vm.name(), VmBook.connectHint(vm.name())));
+                .formatted(vm.name(), VmRegistry.connectHint(vm.name())));
       }
     }
     return own;
   }
 
-  private void runIn(List<PoolSite> sites, List<Unit> units, Retention retention) {
+  private void runIn(List<PoolSite> sites, List<ScheduleTarget> units, Retention retention) {
     takeDue(units, Instant.ofEpochMilli(context.now()));
     // The snapshots of this run count too.
     Instant after = context.config().clock().instant();
-    for (Unit unit : units) {
+    for (ScheduleTarget unit : units) {
       events.attempt(
           List.of(unit),
           unit.label(),
@@ -224,7 +229,7 @@ final class UpkeepRun {
           });
     }
     for (PoolSite site : sites) {
-      ClockWatch clock = clocks.get(site.row().id());
+      ClockJumps clock = clocks.get(site.row().id());
       if (clock != null) {
         events.attempt(
             site, "expired snapshots were not deleted", () -> delete.expired(site, clock));
@@ -232,10 +237,10 @@ final class UpkeepRun {
     }
   }
 
-  private void takeDue(List<Unit> all, Instant now) {
+  private void takeDue(List<ScheduleTarget> all, Instant now) {
     Map<UUID, Integer> used = new HashMap<>();
-    List<Unit> due = new ArrayList<>();
-    for (Unit unit : all) {
+    List<ScheduleTarget> due = new ArrayList<>();
+    for (ScheduleTarget unit : all) {
       events.attempt(
           List.of(unit),
           unit.label(),
@@ -254,10 +259,11 @@ final class UpkeepRun {
   }
 
   /// Reports a pool that is too full.
-  private boolean hasSpace(Unit unit, Map<UUID, Integer> used) {
+  private boolean hasSpace(ScheduleTarget unit, Map<UUID, Integer> used) {
     for (Resolver.Found disk : unit.disks()) {
       PoolSite site = disk.site();
-      int percent = used.computeIfAbsent(site.row().id(), _ -> StoreUse.percent(site.root()));
+      int percent =
+          used.computeIfAbsent(site.row().id(), _ -> FileSystemUsage.percent(site.root()));
       if (unit.schedule().stopAt() < 100 && percent >= unit.schedule().stopAt()) {
         events.full(
             unit.label(),
@@ -265,7 +271,7 @@ final class UpkeepRun {
                 .formatted(site.row().name(), percent, unit.schedule().stopAt()),
             "Free some space ('varve snapshot find --by space' lists the largest snapshots), or"
                 + " raise the limit: varve schedule set %s --stop-at 100%%"
-                    .formatted(Subjects.argument(unit.schedule().subject())));
+                    .formatted(SubjectResolver.argument(unit.schedule().subject())));
         return false;
       }
     }

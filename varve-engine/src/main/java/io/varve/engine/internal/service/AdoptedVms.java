@@ -7,7 +7,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.AdoptReport;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewLayer;
@@ -37,7 +37,7 @@ final class AdoptedVms {
   /// @throws RefusedException if a VM would be left with a file that it cannot write to
   AdoptedVms(Parts parts, AdoptReport plan) throws IOException {
     this.parts = parts;
-    for (VmBook.Entry entry : parts.runners().book().all()) {
+    for (VmRegistry.Entry entry : parts.runners().registry().all()) {
       if (!entry.hasDefinition()) {
         continue;
       }

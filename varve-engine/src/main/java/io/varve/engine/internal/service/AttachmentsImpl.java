@@ -7,7 +7,7 @@ import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 /// Attachments, for the server and for `detach --force`.
@@ -46,10 +46,10 @@ final class AttachmentsImpl implements Attachments {
     return Problems.guard(
             () -> {
               UUID id = parts.resolver().disk(disk).disk().id();
-              VmBook book = parts.runners().book();
-              return book.all().stream().filter(vm -> book.had(vm, id)).findFirst();
+              VmRegistry registry = parts.runners().registry();
+              return registry.all().stream().filter(vm -> registry.had(vm, id)).findFirst();
             })
-        .map(VmBook.Entry::name)
+        .map(VmRegistry.Entry::name)
         .orElse(null);
   }
 

@@ -10,7 +10,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NoAnswerException;
@@ -36,7 +36,7 @@ final class GivenDisks {
       throws IOException {
     DiskHost.Defined defined = change(vm, disk, socket, served);
     // Record now how the VM is reached: the server may be stopped before the next command.
-    VmBook.Entry entry = parts.runners().book().find(vm).orElse(null);
+    VmRegistry.Entry entry = parts.runners().registry().find(vm).orElse(null);
     if (entry != null && !defined.running()) {
       if (!served || !entry.address().equals(entry.guestAddress())) {
         new ServedGuests(parts).asDefined(entry);
@@ -127,7 +127,7 @@ final class GivenDisks {
       String device = runs ? runner.vm().unplug(given) : null;
       return new DiskHost.Taken(device, stored == null ? null : stored.remove(given));
     } catch (VmGoneException e) {
-      if (parts.runners().book().find(vm).isEmpty()) {
+      if (parts.runners().registry().find(vm).isEmpty()) {
         throw e;
       }
       return new DiskHost.Taken(null, null);
@@ -136,7 +136,7 @@ final class GivenDisks {
 
   /// The VM's own program, also where the server is asked for its disks.
   private Runner connect(String vm) throws IOException {
-    VmBook.Entry entry = parts.runners().book().find(vm).orElse(null);
+    VmRegistry.Entry entry = parts.runners().registry().find(vm).orElse(null);
     if (entry == null) {
       return connectDomain(vm);
     }
@@ -146,7 +146,7 @@ final class GivenDisks {
   /// A name that is not in the list may be a domain of libvirt, or a typing error.
   private static Runner connectDomain(String vm) throws VmException {
     try {
-      return Runners.connect(new VmBook.Entry(vm, LIBVIRT + vm));
+      return Runners.connect(new VmRegistry.Entry(vm, LIBVIRT + vm));
     } catch (VmException e) {
       String cure = "Name a VM in that list, or a libvirt domain.";
       throw new VmException(

@@ -10,7 +10,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.vm.RunningVm;
@@ -46,7 +46,7 @@ final class GuestHostImpl implements GuestHost {
 
     private <T> T ask(Question<T> question) {
       return Problems.guard(() -> {
-        try (Runner runner = Runners.connect(new VmBook.Entry(address, address))) {
+        try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
           return question.of(runner.vm());
         }
       });
@@ -66,7 +66,7 @@ final class GuestHostImpl implements GuestHost {
 
     @Override
     public boolean isGone() {
-      try (Runner runner = Runners.connect(new VmBook.Entry(address, address))) {
+      try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
         return runner.vm().state() == VmState.OFF;
       } catch (VmException e) {
         return e instanceof VmGoneException;

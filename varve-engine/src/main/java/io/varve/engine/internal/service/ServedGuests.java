@@ -8,7 +8,7 @@ import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
@@ -49,7 +49,7 @@ final class ServedGuests {
   }
 
   /// Has the server open the disks of a VM that runs. Called without their locks.
-  void reserve(VmBook.Entry entry) {
+  void reserve(VmRegistry.Entry entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
     try {
       if (address != null) {
@@ -61,12 +61,12 @@ final class ServedGuests {
   }
 
   /// What a VM does that has not connected with the server.
-  static VmState stateBehind(VmBook.Entry entry) {
+  static VmState stateBehind(VmRegistry.Entry entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
     if (address == null) {
       return VmState.OFF;
     }
-    try (Runner runner = Runners.connect(new VmBook.Entry(address.guest(), address.guest()))) {
+    try (Runner runner = Runners.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
       return runner.vm().state();
     } catch (VmException _) {
       return VmState.OFF;
@@ -74,38 +74,39 @@ final class ServedGuests {
   }
 
   /// A VM that has its disks from the server is reached by that from now on.
-  VmBook.Entry throughServer(VmBook.Entry entry, List<ServedDisk> disks) throws IOException {
-    VmBook book = parts.runners().book();
+  VmRegistry.Entry throughServer(VmRegistry.Entry entry, List<ServedDisk> disks)
+      throws IOException {
+    VmRegistry registry = parts.runners().registry();
     String server = Objects.requireNonNull(parts.runners().writers().serverOf(disks.getFirst()));
-    book.reachBy(entry, new GuestAddress(server, entry.address()).toString());
+    registry.setAddress(entry, new GuestAddress(server, entry.address()).toString());
     return seen(entry.name(), disks);
   }
 
-  private VmBook.Entry seen(String vm, List<ServedDisk> disks) throws IOException {
-    VmBook book = parts.runners().book();
-    book.saw(vm, disks.stream().map(ServedDisk::name).toList());
-    return book.require(vm);
+  private VmRegistry.Entry seen(String vm, List<ServedDisk> disks) throws IOException {
+    VmRegistry registry = parts.runners().registry();
+    registry.recordDisks(vm, disks.stream().map(ServedDisk::name).toList());
+    return registry.require(vm);
   }
 
   /// The same VM as its definition has it. It may open its files itself again, and is reached by
   /// its own program then.
-  VmBook.Entry asDefined(VmBook.Entry entry) throws IOException {
+  VmRegistry.Entry asDefined(VmRegistry.Entry entry) throws IOException {
     GuestAddress address = GuestAddress.parse(entry.address());
     if (address == null) {
       return entry;
     }
-    try (Runner runner = Runners.connect(new VmBook.Entry(address.guest(), address.guest()))) {
+    try (Runner runner = Runners.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
       List<ServedDisk> disks = served(runner.vm());
       if (!disks.isEmpty()) {
         return seen(entry.name(), disks);
       }
       if (!runner.vm().disks().isEmpty()) {
-        parts.runners().book().reachBy(entry, address.guest());
+        parts.runners().registry().setAddress(entry, address.guest());
       }
     } catch (VmException _) {
       // Plain QEMU that is off.
     }
-    return parts.runners().book().require(entry.name());
+    return parts.runners().registry().require(entry.name());
   }
 
   /// The address of its own program.
@@ -129,8 +130,8 @@ final class ServedGuests {
   }
 
   /// True if a revert would reach the guest of this VM to reset it.
-  boolean isReached(VmBook.Entry vm) throws IOException {
-    List<String> disks = vm.lastSeen().stream().map(seen -> seen.address()).toList();
+  boolean isReached(VmRegistry.Entry vm) throws IOException {
+    List<String> disks = vm.recordedDisks().stream().map(seen -> seen.address()).toList();
     return !ServerAddress.is(vm.address())
         || search(
                 vm.name(),
@@ -140,12 +141,12 @@ final class ServedGuests {
   }
 
   private @Nullable String search(String vm, List<String> disks, Path socket) throws IOException {
-    VmBook.Entry entry = parts.runners().book().require(vm);
+    VmRegistry.Entry entry = parts.runners().registry().require(vm);
     GuestAddress own = GuestAddress.parse(entry.address());
     if (own != null) {
       return own.guest();
     }
-    for (VmBook.Entry each : parts.runners().book().all()) {
+    for (VmRegistry.Entry each : parts.runners().registry().all()) {
       if (!ServerAddress.is(each.address()) && has(each.address(), disks, socket)) {
         return each.address();
       }
@@ -161,7 +162,7 @@ final class ServedGuests {
   }
 
   static boolean has(String address, List<String> disks, Path socket) {
-    try (Runner runner = Runners.connect(new VmBook.Entry(address, address))) {
+    try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It does not run, or does not answer.
@@ -182,12 +183,12 @@ final class ServedGuests {
   /// See [io.varve.engine.serve.GuestHost#domains].
   List<String> domains() throws IOException {
     List<String> addresses = new ArrayList<>();
-    parts.runners().book().all().forEach(each -> addresses.add(programOf(each)));
+    parts.runners().registry().all().forEach(each -> addresses.add(programOf(each)));
     clients(_ -> true).forEach(process -> addresses.addAll(Runners.addressesOf(process)));
     return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
   }
 
-  private static String programOf(VmBook.Entry vm) {
+  private static String programOf(VmRegistry.Entry vm) {
     GuestAddress served = GuestAddress.parse(vm.address());
     return served == null ? vm.address() : served.guest();
   }

@@ -10,7 +10,7 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -71,8 +71,8 @@ final class UsedDisks {
 
   /// The command that takes the VM back, and the one that makes it known where it is not.
   private static String restart(Parts parts, String disk, String target) throws IOException {
-    for (VmBook.Entry vm : parts.runners().book().all()) {
-      if (vm.lastSeen().stream().anyMatch(seen -> seen.address().equals(disk))) {
+    for (VmRegistry.Entry vm : parts.runners().registry().all()) {
+      if (vm.recordedDisks().stream().anyMatch(seen -> seen.address().equals(disk))) {
         String revert = "varve vm revert " + vm.name() + "@" + target + " --restart";
         return new ServedGuests(parts).isReached(vm)
             ? revert

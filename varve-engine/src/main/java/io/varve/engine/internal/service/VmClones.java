@@ -14,14 +14,14 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.state.KeptState;
+import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
@@ -80,7 +80,7 @@ final class VmClones {
   /// @param left its other writable devices
   /// @param served true if `devices` come from the server
   private record Original(
-      VmBook.Entry entry,
+      VmRegistry.Entry entry,
       Map<String, Resolver.Found> devices,
       List<Resolver.Found> inPools,
       Set<String> left,
@@ -155,7 +155,7 @@ final class VmClones {
         if (disk.writable() && found != null) {
           devices.put(disk.device(), found);
         } else if (disk.writable()) {
-          parts.runners().book().catalog().requirePools(name);
+          parts.runners().registry().catalog().requirePools(name);
           disks.requireOutside(name, disk);
           left.add(disk.device());
         }
@@ -178,7 +178,7 @@ final class VmClones {
     if (devices.isEmpty()) {
       throw VmDisks.noneInPools(name, List.of());
     }
-    return new Original(parts.runners().book().require(name), devices, inPools, left, served);
+    return new Original(parts.runners().registry().require(name), devices, inPools, left, served);
   }
 
   private void requireFree(List<String> names) throws IOException {
@@ -188,7 +188,7 @@ final class VmClones {
     }
     for (String name : names) {
       Names.check("VM", name);
-      if (parts.runners().book().all().stream().anyMatch(entry -> entry.name().equals(name))) {
+      if (parts.runners().registry().all().stream().anyMatch(entry -> entry.name().equals(name))) {
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS, "VM '" + name + "' already exists", "Choose another name.");
       }
@@ -227,7 +227,7 @@ final class VmClones {
       Original original, String snapshot, List<String> names, boolean full, Undo undo)
       throws IOException {
     try {
-      KeptState state = states.state(original.inPools, snapshot).orElse(null);
+      SavedVmState state = states.state(original.inPools, snapshot).orElse(null);
       List<List<Firmware>> firmware = new ArrayList<>();
       for (String name : names) {
         firmware.add(firmware(original, name, state));
@@ -267,7 +267,7 @@ final class VmClones {
     }
   }
 
-  private static boolean hasFirmware(@Nullable KeptState state) throws IOException {
+  private static boolean hasFirmware(@Nullable SavedVmState state) throws IOException {
     return state != null && state.files().stream().anyMatch(file -> file.name().equals(FIRMWARE));
   }
 
@@ -315,7 +315,7 @@ final class VmClones {
   ///
   /// @throws AlreadyExistsException if a file of the clone is there, as after `vm delete`, which
   ///   leaves UEFI variables to the program that runs the VM
-  private List<Firmware> firmware(Original original, String name, @Nullable KeptState state)
+  private List<Firmware> firmware(Original original, String name, @Nullable SavedVmState state)
       throws IOException {
     if (state == null) {
       return List.of();
@@ -323,7 +323,8 @@ final class VmClones {
     List<Firmware> files = new ArrayList<>();
     for (VmFile kept : state.files()) {
       if (kept.name().equals(FIRMWARE)) {
-        Path place = parts.runners().book().place(original.entry.name(), FIRMWARE).orElse(null);
+        Path place =
+            parts.runners().registry().filePath(original.entry.name(), FIRMWARE).orElse(null);
         if (place != null) {
           String old = place.getFileName().toString();
           String vm = original.entry.name();
@@ -375,15 +376,15 @@ final class VmClones {
               stored.copy(copy);
               return true;
             });
-    VmBook book = parts.runners().book();
+    VmRegistry registry = parts.runners().registry();
     if (defined) {
       undo.add("the definition " + address, () -> Runners.deleteDefinition(address));
-      book.add(new VmBook.Entry(name, address));
+      registry.add(new VmRegistry.Entry(name, address));
     } else {
-      book.expect(new VmBook.Entry(name, address), copy.files());
+      registry.expect(new VmRegistry.Entry(name, address), copy.files());
     }
-    undo.add("the record of VM " + name, () -> book.remove(name));
-    book.saw(name, disks.values().stream().map(made -> made.disk().address()).toList());
+    undo.add("the record of VM " + name, () -> registry.remove(name));
+    registry.recordDisks(name, disks.values().stream().map(made -> made.disk().address()).toList());
     if (defined) {
       // Connecting records its UUID, which identifies it after a rename.
       parts.runners().connect(name).close();

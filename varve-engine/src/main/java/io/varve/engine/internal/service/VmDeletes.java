@@ -14,7 +14,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LiveDisk;
 import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
@@ -137,7 +137,7 @@ final class VmDeletes {
 
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (Resolver.Found disk : ofVmAtRest(parts.runners().book().require(vm))) {
+    for (Resolver.Found disk : ofVmAtRest(parts.runners().registry().require(vm))) {
       DiskAddress address = DiskAddress.parse(disk.address());
       previews.put(address, preview(address));
     }
@@ -160,7 +160,7 @@ final class VmDeletes {
     if (spec.grace() != null) {
       Graces.requirePossible(spec.grace());
     }
-    VmBook.Entry entry = parts.runners().book().require(vm);
+    VmRegistry.Entry entry = parts.runners().registry().require(vm);
     disks.settle(vm);
     List<Resolver.Found> own = ofVmAtRest(entry);
     for (Resolver.Found disk : own) {
@@ -181,12 +181,12 @@ final class VmDeletes {
     if (spec.undefine()) {
       undefine(vm, true);
     }
-    for (Path file : parts.runners().book().madeFor(vm)) {
+    for (Path file : parts.runners().registry().createdFiles(vm)) {
       if (!Files.exists(file) || !ImageUse.of(file).read()) {
         Files.deleteIfExists(file);
       }
     }
-    parts.runners().book().catalog().forget(vm);
+    parts.runners().registry().catalog().forget(vm);
     return outcomes;
   }
 
@@ -215,7 +215,7 @@ final class VmDeletes {
   }
 
   /// The disks that it writes to while it runs, as far as they are in pools.
-  private List<Resolver.Found> ofVmAtRest(VmBook.Entry entry) throws IOException {
+  private List<Resolver.Found> ofVmAtRest(VmRegistry.Entry entry) throws IOException {
     List<Resolver.Found> own = new ArrayList<>();
     try (Runner runner = parts.runners().connectGuest(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
@@ -233,7 +233,7 @@ final class VmDeletes {
           continue;
         }
         if (disk.writable()) {
-          parts.runners().book().catalog().requirePools(entry.name());
+          parts.runners().registry().catalog().requirePools(entry.name());
         }
         if (disk.writable() && Files.exists(disk.file()) && !disks.isDeleted(disk)) {
           disks.requireOutside(entry.name(), disk);
@@ -241,16 +241,16 @@ final class VmDeletes {
       }
       return own;
     } catch (VmGoneException _) {
-      parts.runners().book().catalog().requireComplete(entry.name());
-      return disks.lastSeen(entry);
+      parts.runners().registry().catalog().requireComplete(entry.name());
+      return disks.recordedDisks(entry);
     }
   }
 
   /// A clone that an earlier version defined may have a disk of its original.
   private void requireNotShared(String vm, Resolver.Found disk) throws IOException {
-    VmBook book = parts.runners().book();
-    for (VmBook.Entry other : book.all()) {
-      if (!other.name().equals(vm) && book.had(other, disk.disk().id()) && has(other, disk)) {
+    VmRegistry registry = parts.runners().registry();
+    for (VmRegistry.Entry other : registry.all()) {
+      if (!other.name().equals(vm) && registry.had(other, disk.disk().id()) && has(other, disk)) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "disk '%s' is also a disk of VM '%s'".formatted(disk.address(), other.name()),
@@ -259,7 +259,7 @@ final class VmDeletes {
     }
   }
 
-  private boolean has(VmBook.Entry vm, Resolver.Found disk) throws IOException {
+  private boolean has(VmRegistry.Entry vm, Resolver.Found disk) throws IOException {
     try (Runner runner = parts.runners().connectGuest(vm.name())) {
       for (VmDisk each : ServedFiles.withLocal(parts, runner.vm())) {
         Resolver.Found found = disks.disk(each);

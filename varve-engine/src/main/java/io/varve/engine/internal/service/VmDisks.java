@@ -18,7 +18,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.RecordedDisk;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.ManagedSave;
@@ -185,12 +185,12 @@ final class VmDisks {
   /// @throws RefusedException if no disk of it lies in a pool
   Own look(String vm) throws IOException {
     settle(null);
-    VmBook.Entry entry = parts.runners().book().require(vm);
-    if (Call.unfinished(vm) == null || entry.lastSeen().isEmpty()) {
+    VmRegistry.Entry entry = parts.runners().registry().require(vm);
+    if (Call.unfinished(vm) == null || entry.recordedDisks().isEmpty()) {
       return Call.asOneLook(() -> now(entry));
     }
     List<DiskAddress> disks =
-        lastSeen(entry).stream().map(disk -> DiskAddress.parse(disk.address())).toList();
+        recordedDisks(entry).stream().map(disk -> DiskAddress.parse(disk.address())).toList();
     try (Runner runner = parts.runners().connect(vm)) {
       return new Own(runner.vm().state(), disks, List.of());
     } catch (VmGoneException _) {
@@ -203,7 +203,7 @@ final class VmDisks {
   /// @throws RefusedException if no disk of it lies in a pool
   Own of(String vm) throws IOException {
     settle(vm);
-    VmBook.Entry entry = parts.runners().book().require(vm);
+    VmRegistry.Entry entry = parts.runners().registry().require(vm);
     return Call.asOneLook(() -> now(entry));
   }
 
@@ -219,34 +219,34 @@ final class VmDisks {
       // The view tells why it cannot be reached.
       return;
     }
-    guests.throughServer(parts.runners().book().require(vm), served);
+    guests.throughServer(parts.runners().registry().require(vm), served);
   }
 
-  private Own now(VmBook.Entry entry) throws IOException {
+  private Own now(VmRegistry.Entry entry) throws IOException {
     String vm = entry.name();
     guests.reserve(entry);
     VmInventory inventory;
     try (Runner runner = parts.runners().connect(vm)) {
       inventory = VmInventory.of(parts, runner);
     } catch (VmGoneException e) {
-      return ofGone(parts.runners().book().require(vm), e);
+      return ofGone(parts.runners().registry().require(vm), e);
     }
     List<String> disks = inventory.inPools().stream().map(Resolver.Found::address).toList();
-    parts.runners().book().catalog().joinByDisks(vm, disks);
+    parts.runners().registry().catalog().joinByDisks(vm, disks);
     List<Path> outside = new ArrayList<>();
     for (VmInventory.Local disk : inventory.local()) {
       if (disk.found() == null && disk.device().writable()) {
         // The file may be a disk of a pool that this caller lacks.
-        parts.runners().book().catalog().requirePools(vm);
+        parts.runners().registry().catalog().requirePools(vm);
         requireOutside(vm, disk.device());
         outside.add(disk.device().file());
       }
     }
 
     if (disks.isEmpty() && !inventory.served().isEmpty()) {
-      return now(guests.throughServer(parts.runners().book().require(vm), inventory.served()));
+      return now(guests.throughServer(parts.runners().registry().require(vm), inventory.served()));
     }
-    parts.runners().book().saw(vm, disks);
+    parts.runners().registry().recordDisks(vm, disks);
     if (disks.isEmpty()) {
       throw noneInPools(vm, outside, inventory.excluded());
     }
@@ -259,17 +259,17 @@ final class VmDisks {
         inventory.saved());
   }
 
-  private Own ofGone(VmBook.Entry entry, VmGoneException gone) throws IOException {
-    VmBook.Entry known = guests.asDefined(entry);
+  private Own ofGone(VmRegistry.Entry entry, VmGoneException gone) throws IOException {
+    VmRegistry.Entry known = guests.asDefined(entry);
     if (!known.address().equals(entry.address())) {
       return now(known);
     }
-    parts.runners().book().catalog().requireComplete(known.name());
-    if (known.lastSeen().isEmpty()) {
+    parts.runners().registry().catalog().requireComplete(known.name());
+    if (known.recordedDisks().isEmpty()) {
       throw gone;
     }
     List<DiskAddress> disks =
-        known.lastSeen().stream()
+        known.recordedDisks().stream()
             .map(disk -> DiskAddress.parse(had(entry.name(), disk).address()))
             .toList();
     VmInventory.BesideServer guest = VmInventory.besideServer(parts, known);
@@ -338,9 +338,9 @@ final class VmDisks {
   }
 
   /// The disks that a VM had when it was last asked, as far as they are still there.
-  List<Resolver.Found> lastSeen(VmBook.Entry vm) {
+  List<Resolver.Found> recordedDisks(VmRegistry.Entry vm) {
     List<Resolver.Found> disks = new ArrayList<>();
-    for (RecordedDisk disk : vm.lastSeen()) {
+    for (RecordedDisk disk : vm.recordedDisks()) {
       try {
         disks.add(had(vm.name(), disk));
       } catch (NotFoundException _) {

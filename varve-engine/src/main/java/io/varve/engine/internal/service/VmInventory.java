@@ -5,7 +5,7 @@ import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
@@ -107,7 +107,7 @@ record VmInventory(
     static final BesideServer NOTHING = new BesideServer(null, List.of());
   }
 
-  static BesideServer besideServer(Parts parts, VmBook.Entry entry) throws IOException {
+  static BesideServer besideServer(Parts parts, VmRegistry.Entry entry) throws IOException {
     if (entry.address().equals(entry.guestAddress())) {
       return BesideServer.NOTHING;
     }
@@ -172,13 +172,13 @@ record VmInventory(
                     && disk.device.writable()
                     && (!Files.exists(disk.device.file()) || disks.isLayer(disk.device.file())));
     List<String> addresses = inPools().stream().map(Resolver.Found::address).toList();
-    parts.runners().book().catalog().joinByDisks(vm, addresses);
+    parts.runners().registry().catalog().joinByDisks(vm, addresses);
     boolean outside = local.stream().anyMatch(disk -> disk.found == null && disk.device.writable());
-    if (outside && parts.runners().book().catalog().unavailable(vm) != null) {
+    if (outside && parts.runners().registry().catalog().unavailable(vm) != null) {
       return;
     }
     if (complete && (served.isEmpty() || !inPools().isEmpty())) {
-      parts.runners().book().saw(vm, addresses);
+      parts.runners().registry().recordDisks(vm, addresses);
     }
   }
 }

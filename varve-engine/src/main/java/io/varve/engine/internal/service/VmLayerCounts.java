@@ -8,7 +8,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -22,7 +22,7 @@ final class VmLayerCounts {
 
   static List<VmLayerCount> all(Parts parts) throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();
-    for (VmBook.Entry entry : parts.runners().book().all()) {
+    for (VmRegistry.Entry entry : parts.runners().registry().all()) {
       if (entry.address().startsWith("libvirt:")) {
         try (Runner runner = parts.runners().connect(entry.name())) {
           counts.addAll(of(parts, runner));

@@ -9,7 +9,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.state.KeptState;
+import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Resolver;
@@ -57,14 +57,14 @@ final class VmSnapshots {
       return List.of();
     }
     List<Map<String, Named>> own = named(disks);
-    Map<UUID, KeptState> byMember = byMember();
+    Map<UUID, SavedVmState> byMember = byMember();
     Map<String, Named> names = new LinkedHashMap<>();
     own.forEach(each -> each.forEach(names::putIfAbsent));
-    Set<KeptState> shown = new HashSet<>();
+    Set<SavedVmState> shown = new HashSet<>();
     List<VmSnapshotView> views = new ArrayList<>();
     for (Named named : names.values()) {
       Coverage coverage = coverage(disks, own, byMember, named.name);
-      KeptState state = coverage == null ? null : coverage.state;
+      SavedVmState state = coverage == null ? null : coverage.state;
       if (coverage != null && state == null) {
         views.add(plain(disks, named));
       } else if (coverage != null && state != null) {
@@ -79,7 +79,7 @@ final class VmSnapshots {
     views = inTree(disks, views);
     Set<UUID> there = new HashSet<>();
     own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
-    for (KeptState state : new LinkedHashSet<>(byMember.values())) {
+    for (SavedVmState state : new LinkedHashSet<>(byMember.values())) {
       String lost = shown.contains(state) ? null : lost(state, there);
       if (lost != null) {
         views.add(view(state, state.record().name(), lost, 0));
@@ -95,7 +95,7 @@ final class VmSnapshots {
   /// @param excluded those that are not, such as disks added since
   /// @param detached disks that are part of it, and that the VM no longer has
   record Coverage(
-      @Nullable KeptState state,
+      @Nullable SavedVmState state,
       List<Resolver.Found> disks,
       List<Resolver.Found> excluded,
       List<String> detached) {}
@@ -127,13 +127,13 @@ final class VmSnapshots {
   private @Nullable Coverage coverage(
       List<Resolver.Found> disks,
       List<Map<String, Named>> own,
-      Map<UUID, KeptState> byMember,
+      Map<UUID, SavedVmState> byMember,
       String name)
       throws IOException {
     Set<UUID> ids = ids(own, name);
     Set<UUID> current = disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
     boolean everywhere = own.stream().allMatch(each -> each.containsKey(name));
-    KeptState state =
+    SavedVmState state =
         ids.stream().map(byMember::get).filter(Objects::nonNull).findFirst().orElse(null);
     boolean matches = state != null && members(state).containsAll(ids);
     List<String> detached = new ArrayList<>();
@@ -156,9 +156,9 @@ final class VmSnapshots {
     return new Coverage(state, with, without, detached);
   }
 
-  private Map<UUID, KeptState> byMember() throws IOException {
-    Map<UUID, KeptState> byMember = new LinkedHashMap<>();
-    for (KeptState state : states.all()) {
+  private Map<UUID, SavedVmState> byMember() throws IOException {
+    Map<UUID, SavedVmState> byMember = new LinkedHashMap<>();
+    for (SavedVmState state : states.all()) {
       members(state).forEach(member -> byMember.put(member, state));
     }
     return byMember;
@@ -222,7 +222,7 @@ final class VmSnapshots {
     return ids;
   }
 
-  private static Set<UUID> members(KeptState state) {
+  private static Set<UUID> members(SavedVmState state) {
     return state.record().disks().stream()
         .map(StateRecord.Member::snapshot)
         .collect(Collectors.toSet());
@@ -230,7 +230,7 @@ final class VmSnapshots {
 
   /// Names the disks that have lost their part of a state; null if it is a state of other disks, or
   /// complete.
-  private @Nullable String lost(KeptState state, Set<UUID> there) {
+  private @Nullable String lost(SavedVmState state, Set<UUID> there) {
 
     List<String> without =
         state.record().disks().stream()
@@ -274,7 +274,7 @@ final class VmSnapshots {
 
   /// @param inside how much memory lies in the image of a disk
   private static VmSnapshotView view(
-      KeptState state, String name, @Nullable String problem, long inside) throws IOException {
+      SavedVmState state, String name, @Nullable String problem, long inside) throws IOException {
     StateRecord record = state.record();
     Path memory = state.memory();
     return new VmSnapshotView(
@@ -297,14 +297,14 @@ final class VmSnapshots {
   }
 
   /// What is kept beside the disks of a snapshot that all of them have.
-  Optional<KeptState> state(List<Resolver.Found> disks, String name) throws IOException {
+  Optional<SavedVmState> state(List<Resolver.Found> disks, String name) throws IOException {
     return Optional.ofNullable(coverage(disks, named(disks), byMember(), name))
         .map(Coverage::state);
   }
 
   /// What is noted of the snapshot of one disk.
   Optional<VmSnapshotView> of(UUID snapshot) throws IOException {
-    Optional<KeptState> state = states.of(snapshot);
+    Optional<SavedVmState> state = states.of(snapshot);
     if (state.isEmpty()) {
       return Optional.empty();
     }

@@ -8,7 +8,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -33,12 +33,12 @@ final class VmViews {
     this.snapshots = snapshots;
   }
 
-  VmView view(VmBook.Entry known) throws IOException {
+  VmView view(VmRegistry.Entry known) throws IOException {
     String name = known.name();
     try (Runner runner = parts.runners().connectGuest(name)) {
       VmInventory inventory = VmInventory.of(parts, runner);
       // Connecting records the new address of a renamed VM.
-      VmBook.Entry entry = parts.runners().book().require(name);
+      VmRegistry.Entry entry = parts.runners().registry().require(name);
       boolean throughServer = !entry.address().equals(entry.guestAddress());
       if (entry.hasDefinition() && !throughServer) {
         inventory.record(parts, name);
@@ -56,7 +56,7 @@ final class VmViews {
           all.excluded());
     } catch (IOException | RuntimeException e) {
       return unreachable(
-          parts.runners().book().find(name).orElse(known),
+          parts.runners().registry().find(name).orElse(known),
           Problems.of(e),
           e instanceof VmGoneException);
     }
@@ -69,11 +69,11 @@ final class VmViews {
   }
 
   /// @param gone nothing listens at its address: it is off, unless a program has one of its disks
-  private VmView unreachable(VmBook.Entry entry, VarveException problem, boolean gone)
+  private VmView unreachable(VmRegistry.Entry entry, VarveException problem, boolean gone)
       throws IOException {
-    List<Resolver.Found> last = disks.lastSeen(entry);
+    List<Resolver.Found> last = disks.recordedDisks(entry);
     List<VmDiskView> views = new ArrayList<>();
-    VarveException unavailable = parts.runners().book().catalog().unavailable(entry.name());
+    VarveException unavailable = parts.runners().registry().catalog().unavailable(entry.name());
     boolean off = gone && !last.isEmpty() && unavailable == null;
     for (Resolver.Found disk : last) {
       Path file = disk.site().file(Layers.active(parts.context(), disk.disk()));

@@ -13,7 +13,7 @@ import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
-import io.varve.engine.internal.state.StateInTheMaking;
+import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
@@ -21,8 +21,8 @@ import io.varve.engine.internal.verb.LiveDisk;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
-import io.varve.engine.internal.vm.VmBook;
 import io.varve.engine.internal.vm.VmCatalog;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -60,9 +60,9 @@ final class VmsImpl implements Vms {
   private final VmDisks disks;
   private final VmSnapshots snapshots;
   private final VmViews views;
-  private final VmReturn back;
+  private final VmRevert back;
   private final FreeNames names;
-  private final VmsInside inside;
+  private final ComputeVmSnapshots inside;
   private final DiskMoments moments;
   private final VmDeletes deletes;
 
@@ -71,9 +71,9 @@ final class VmsImpl implements Vms {
     this.disks = new VmDisks(parts);
     this.snapshots = new VmSnapshots(parts);
     this.views = new VmViews(parts, disks, snapshots);
-    this.back = new VmReturn(parts, snapshots);
+    this.back = new VmRevert(parts, snapshots);
     this.names = new FreeNames(parts.context());
-    this.inside = new VmsInside(parts, snapshots);
+    this.inside = new ComputeVmSnapshots(parts, snapshots);
     this.moments = new DiskMoments(parts);
     this.deletes = new VmDeletes(parts, disks, snapshots);
   }
@@ -87,14 +87,14 @@ final class VmsImpl implements Vms {
     Names.check("VM", name);
     return Problems.guard(() -> {
       Runners.requireAddress(address);
-      new NewVm(parts).add(new VmBook.Entry(name, address));
+      new VmRegistration(parts).add(new VmRegistry.Entry(name, address));
       disks.settle(name);
       disks.followToServer(name);
-      VmView view = view(runners().book().require(name));
+      VmView view = view(runners().registry().require(name));
       if (view.status() == VmStatus.UNREACHABLE
           && view.disks().isEmpty()
           && catalog().joinByName(name)) {
-        return view(runners().book().require(name));
+        return view(runners().registry().require(name));
       }
 
       // A file that is no disk may belong to an unfinished operation, or to an unavailable pool.
@@ -106,20 +106,20 @@ final class VmsImpl implements Vms {
       if (answered
           && outside.stream().noneMatch(disk -> disks.isLayer(disk.file()))
           && (outside.isEmpty() || catalog().unavailable(name) == null)) {
-        runners().book().saw(name, inPools);
+        runners().registry().recordDisks(name, inPools);
       }
       return view;
     });
   }
 
   private VmCatalog catalog() {
-    return runners().book().catalog();
+    return runners().registry().catalog();
   }
 
   @Override
   public void recover() {
     Problems.guard(() -> {
-      for (VmBook.Entry entry : runners().book().all()) {
+      for (VmRegistry.Entry entry : runners().registry().all()) {
         disks.settle(entry.name());
       }
       catalog().converge(null);
@@ -130,9 +130,9 @@ final class VmsImpl implements Vms {
   @Override
   public void remove(String name) {
     Problems.guard(() -> {
-      runners().book().requireListed(name);
+      runners().registry().requireListed(name);
       disks.requireFinished(name);
-      runners().book().remove(name);
+      runners().registry().remove(name);
       return true;
     });
   }
@@ -142,7 +142,7 @@ final class VmsImpl implements Vms {
     return Problems.guard(() -> {
       disks.settle(null);
       List<VmView> views = new ArrayList<>();
-      for (VmBook.Entry entry : runners().book().listed()) {
+      for (VmRegistry.Entry entry : runners().registry().listed()) {
         views.add(view(entry));
       }
       return views;
@@ -153,11 +153,11 @@ final class VmsImpl implements Vms {
   public VmView show(String name) {
     return Problems.guard(() -> {
       disks.settle(null);
-      return view(runners().book().requireListed(name));
+      return view(runners().registry().requireListed(name));
     });
   }
 
-  private VmView view(VmBook.Entry entry) throws IOException {
+  private VmView view(VmRegistry.Entry entry) throws IOException {
     return views.view(entry);
   }
 
@@ -237,7 +237,7 @@ final class VmsImpl implements Vms {
         .onDisks(
             included,
             found -> {
-              boolean inside = VmsInside.isFor(name, found);
+              boolean inside = ComputeVmSnapshots.isFor(name, found);
               for (Resolver.Found disk : found) {
                 names.require(disk, snapshot);
               }
@@ -264,7 +264,7 @@ final class VmsImpl implements Vms {
       PendingRemark remark)
       throws IOException {
     try (Runner runner = runners().connect(name)) {
-      runners().book().sawFiles(name, runner.vm().files());
+      runners().registry().recordFiles(name, runner.vm().files());
       return parts.takeLive().take(runner, live(runner, found), snapshot, spec, true, remark);
     }
   }
@@ -284,7 +284,7 @@ final class VmsImpl implements Vms {
       Consistency reached,
       PendingRemark remark)
       throws IOException {
-    StateNotes.Draft state = new StateNotes(parts).ofOff(name, found, snapshot, reached);
+    VmStateCapture.Draft state = new VmStateCapture(parts).ofOff(name, found, snapshot, reached);
     parts.takeSnapshot().takeAll(found, snapshot, remark, state);
     return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
@@ -302,7 +302,7 @@ final class VmsImpl implements Vms {
                 disk -> parts.resolver().again(disk.disk().id(), DiskAddress.parse(disk.address())))
             .toList();
     List<SnapshotView> views = parts.snapshotViews().show(now, snapshot);
-    Consistency reached = own.runs() ? StateInTheMaking.reached(outcome) : own.atRest();
+    Consistency reached = own.runs() ? VmStateWriter.reached(outcome) : own.atRest();
     return new VmSnapshotOutcome(
         name,
         snapshot,
@@ -323,11 +323,11 @@ final class VmsImpl implements Vms {
     return Problems.guard(() -> {
       VmDisks.Own all = disks.of(name);
       // First, since a VM need not be shut down for a snapshot that does not exist.
-      VmsInside.isFor(name, disks.found(all));
+      ComputeVmSnapshots.isFor(name, disks.found(all));
       VmSnapshots.Coverage coverage = snapshots.coverage(name, disks.found(all), snapshot);
       all.requireNotSaved(name);
       VmDisks.Own own = covered(all, coverage);
-      boolean inside = VmsInside.isFor(name, coverage.disks());
+      boolean inside = ComputeVmSnapshots.isFor(name, coverage.disks());
       if (!inside) {
         for (Resolver.Found disk : disks.found(own)) {
           parts
@@ -351,7 +351,7 @@ final class VmsImpl implements Vms {
       }
       if (own.runs()
           && !coverage.excluded().isEmpty()
-          && ServerAddress.is(runners().book().require(name).address())) {
+          && ServerAddress.is(runners().registry().require(name).address())) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
             "%s is not part of %s@%s, and varve serve restarts a VM only with all its disks"
@@ -360,12 +360,12 @@ final class VmsImpl implements Vms {
       }
       if (own.runs() && spec.restart() && revertsItself(name, own, snapshot, keepAs)) {
         // Its guest asks for the disks once it boots.
-        return view(runners().book().require(name))
+        return view(runners().registry().require(name))
             .withExcluded(own.excluded())
             .withStatus(VmStatus.valueOf(own.state().name()));
       }
       List<String> troubles = revert(name, own, snapshot, spec, parts.verbs()::requireNoGuest);
-      VmView now = view(runners().book().require(name)).withExcluded(own.excluded());
+      VmView now = view(runners().registry().require(name)).withExcluded(own.excluded());
       return troubles.isEmpty() ? now : now.withProblem(String.join(" ", troubles));
     });
   }
@@ -401,7 +401,7 @@ final class VmsImpl implements Vms {
   private List<String> revert(
       String name, VmDisks.Own own, String snapshot, VmRevertSpec spec, Condition condition)
       throws IOException {
-    boolean inside = VmsInside.isFor(name, disks.found(own));
+    boolean inside = ComputeVmSnapshots.isFor(name, disks.found(own));
     return parts
         .verbs()
         .onDisks(
@@ -455,8 +455,8 @@ final class VmsImpl implements Vms {
   public VmView resume(String name) {
     return Problems.guard(() -> {
       VmDisks.Own own = disks.of(name);
-      if (VmsInside.isFor(name, disks.found(own))) {
-        throw VmsInside.noResume(name);
+      if (ComputeVmSnapshots.isFor(name, disks.found(own))) {
+        throw ComputeVmSnapshots.noResume(name);
       }
       own.requireNotSaved(name);
       if (own.state() == VmState.RUNNING) {
@@ -474,7 +474,7 @@ final class VmsImpl implements Vms {
                 back.goOn(name, found);
                 return true;
               });
-      return view(runners().book().require(name));
+      return view(runners().registry().require(name));
     });
   }
 

@@ -80,21 +80,21 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     Path folder = unfinished(state.id());
     locks.withAnyFence(site, fence -> fence.createPrivateFolder(folder));
     Ownership.of(layer).giveOwnerTo(folder);
-    Files.writeString(folder.resolve(KeptState.RECORD), state.encode());
+    Files.writeString(folder.resolve(SavedVmState.RECORD), state.encode());
     if (definition != null) {
-      Files.writeString(folder.resolve(KeptState.DEFINITION), definition);
+      Files.writeString(folder.resolve(SavedVmState.DEFINITION), definition);
     }
   }
 
   /// Where the memory of a state in the making goes.
   public Path memory(UUID id) {
-    return unfinished(id).resolve(KeptState.MEMORY);
+    return unfinished(id).resolve(SavedVmState.MEMORY);
   }
 
   /// Copies a file of the VM into a state in the making. A copy during which the VM wrote to the
   /// file is made again.
   public void add(UUID id, VmFile file) throws IOException {
-    Path copy = unfinished(id).resolve(KeptState.FILE + file.name());
+    Path copy = unfinished(id).resolve(SavedVmState.FILE + file.name());
     for (int i = 0; ; i++) {
       FileTime before = Files.getLastModifiedTime(file.file());
       Files.copy(file.file(), copy, StandardCopyOption.REPLACE_EXISTING);
@@ -110,11 +110,12 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   /// Records that an unfinished state has all its content, and flushes it if it is precious.
   public void seal(StateRecord state) throws IOException {
     Path folder = unfinished(state.id());
-    try (FileStorage file = Fence.openForWriting(folder.resolve(KeptState.RECORD), LockMode.NONE)) {
+    try (FileStorage file =
+        Fence.openForWriting(folder.resolve(SavedVmState.RECORD), LockMode.NONE)) {
       file.truncate(0);
       file.write(0, StandardCharsets.UTF_8.encode(state.encode()));
     }
-    if (new KeptState(state, folder).isPrecious()) {
+    if (new SavedVmState(state, folder).isPrecious()) {
       for (Path file : files(folder)) {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
           channel.force(true);
@@ -128,7 +129,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   /// here on it counts.
   public void complete(UUID id) throws IOException {
     Path folder = unfinished(id);
-    KeptState state = read(folder);
+    SavedVmState state = read(folder);
     if (state != null && state.record().sealed()) {
       boolean precious = state.isPrecious();
       Fence.renameOwnFolder(folder, whole(id));
@@ -141,7 +142,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   /// Completes a state whose maker died after the disks had switched. Where it was not sealed, its
   /// memory and files may be parts, and go.
   public void completeAfterCrash(UUID id) throws IOException {
-    KeptState state = read(unfinished(id));
+    SavedVmState state = read(unfinished(id));
     if (state != null && !state.record().sealed()) {
       deleteContents(state);
       seal(state.record().sealed(Consistency.CRASH, List.of()));
@@ -152,10 +153,10 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   /// Gives an unfinished state the ids of its compute snapshots, which are known only once these
   /// exist. Does nothing if the state is complete.
   public void bind(UUID id, Map<UUID, UUID> snapshotsByDisk, long takenMillis) throws IOException {
-    KeptState state = read(unfinished(id));
+    SavedVmState state = read(unfinished(id));
     if (state != null) {
       String text = state.record().withSnapshots(snapshotsByDisk, takenMillis).encode();
-      Path file = state.folder().resolve(KeptState.RECORD);
+      Path file = state.folder().resolve(SavedVmState.RECORD);
       locks.withAnyFence(site, fence -> fence.write(file, text.getBytes(StandardCharsets.UTF_8)));
     }
   }
@@ -170,7 +171,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   }
 
   /// Deletes the memory and the VM's files, which are useless without all disks. The record stays.
-  void deleteContents(KeptState state) throws IOException {
+  void deleteContents(SavedVmState state) throws IOException {
     List<Path> contents = new ArrayList<>(Stream.ofNullable(state.memory()).toList());
     state.files().forEach(file -> contents.add(file.file()));
     for (Path file : contents) {
@@ -179,12 +180,12 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   }
 
   /// All states that are whole, the oldest first. What cannot be read is left out.
-  public List<KeptState> all() throws IOException {
+  public List<SavedVmState> all() throws IOException {
     Map<Path, StateRecord> before = KNOWN.getOrDefault(root, Map.of());
     Map<Path, StateRecord> now = new HashMap<>();
     for (Path folder : folders(false)) {
       StateRecord record = before.get(folder);
-      KeptState state = record == null ? read(folder) : new KeptState(record, folder);
+      SavedVmState state = record == null ? read(folder) : new SavedVmState(record, folder);
       if (state != null) {
         now.put(folder, state.record());
       }
@@ -194,16 +195,16 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     } else {
       KNOWN.put(root, now);
     }
-    return sorted(now.entrySet().stream().map(e -> new KeptState(e.getValue(), e.getKey())));
+    return sorted(now.entrySet().stream().map(e -> new SavedVmState(e.getValue(), e.getKey())));
   }
 
   /// Bytes that the store spends on all states, whole or in the making.
   public long allocatedBytes() throws IOException {
     long bytes = 0;
-    for (KeptState state : all()) {
+    for (SavedVmState state : all()) {
       bytes += state.allocatedBytes();
     }
-    for (KeptState state : unfinished()) {
+    for (SavedVmState state : unfinished()) {
       bytes += state.allocatedBytes();
     }
     return bytes;
@@ -214,13 +215,13 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   List<Path> unreadable() throws IOException {
     return folders(false).stream()
         .filter(folder -> !KNOWN.getOrDefault(root, Map.of()).containsKey(folder))
-        .filter(folder -> !Files.notExists(folder.resolve(KeptState.RECORD)))
+        .filter(folder -> !Files.notExists(folder.resolve(SavedVmState.RECORD)))
         .filter(folder -> Files.isDirectory(folder) && read(folder) == null)
         .toList();
   }
 
   /// States that are being written, or that a crashed process left.
-  List<KeptState> unfinished() throws IOException {
+  List<SavedVmState> unfinished() throws IOException {
     return sorted(folders(true).stream().map(StateFolder::read).flatMap(Stream::ofNullable));
   }
 
@@ -232,18 +233,19 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
         : List.of();
   }
 
-  private static List<KeptState> sorted(Stream<KeptState> states) {
+  private static List<SavedVmState> sorted(Stream<SavedVmState> states) {
     return states
         .sorted(
-            Comparator.comparingLong((KeptState state) -> state.record().takenMillis())
+            Comparator.comparingLong((SavedVmState state) -> state.record().takenMillis())
                 .thenComparing(state -> state.record().id()))
         .toList();
   }
 
-  private static @Nullable KeptState read(Path folder) {
+  private static @Nullable SavedVmState read(Path folder) {
     try {
-      StateRecord record = StateRecord.decode(Files.readString(folder.resolve(KeptState.RECORD)));
-      return record == null ? null : new KeptState(record, folder);
+      StateRecord record =
+          StateRecord.decode(Files.readString(folder.resolve(SavedVmState.RECORD)));
+      return record == null ? null : new SavedVmState(record, folder);
     } catch (IOException _) {
       return null;
     }

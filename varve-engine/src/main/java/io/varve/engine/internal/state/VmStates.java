@@ -42,8 +42,8 @@ public final class VmStates {
   }
 
   /// All of them, by pool and time.
-  public List<KeptState> all() throws IOException {
-    List<KeptState> states = new ArrayList<>();
+  public List<SavedVmState> all() throws IOException {
+    List<SavedVmState> states = new ArrayList<>();
     for (StateFolder folder : folders()) {
       states.addAll(folder.all());
       for (Path unreadable : folder.unreadable()) {
@@ -59,7 +59,7 @@ public final class VmStates {
   }
 
   /// The one that a snapshot of a disk belongs to.
-  public Optional<KeptState> of(UUID snapshot) throws IOException {
+  public Optional<SavedVmState> of(UUID snapshot) throws IOException {
     return all().stream().filter(state -> snapshots(state).contains(snapshot)).findFirst();
   }
 
@@ -68,14 +68,14 @@ public final class VmStates {
   /// can come back is still there.
   public void sweep(UUID family) throws IOException {
     for (StateFolder folder : folders()) {
-      for (KeptState state : folder.unfinished()) {
+      for (SavedVmState state : folder.unfinished()) {
         if (isAbandoned(state, family)) {
           settle(folder, state);
         }
       }
-      List<KeptState> whole = folder.all();
+      List<SavedVmState> whole = folder.all();
       Set<UUID> there = snapshots(whole);
-      for (KeptState state : whole) {
+      for (SavedVmState state : whole) {
         if (!there.containsAll(snapshots(state))) {
           sweep(folder, state);
         }
@@ -84,7 +84,7 @@ public final class VmStates {
   }
 
   /// Those that the disks of these states have, by one look at each disk.
-  private Set<UUID> snapshots(List<KeptState> of) {
+  private Set<UUID> snapshots(List<SavedVmState> of) {
     Set<UUID> disks = new HashSet<>();
     of.forEach(state -> state.record().disks().forEach(member -> disks.add(member.disk())));
     return context.read(tx ->
@@ -94,13 +94,13 @@ public final class VmStates {
             .collect(Collectors.toSet()));
   }
 
-  private static List<UUID> snapshots(KeptState of) {
+  private static List<UUID> snapshots(SavedVmState of) {
     return of.record().disks().stream().map(StateRecord.Member::snapshot).toList();
   }
 
   /// Its maker holds the locks of all disks, one of which the caller holds. Disks that this catalog
   /// does not know may be another's.
-  private boolean isAbandoned(KeptState state, UUID family) {
+  private boolean isAbandoned(SavedVmState state, UUID family) {
     List<UUID> families =
         state.record().disks().stream()
             .flatMap(member -> context.read(tx -> tx.disk(member.disk())).stream())
@@ -112,7 +112,7 @@ public final class VmStates {
   }
 
   /// Deals with a state whose maker died after its last disk.
-  private void settle(StateFolder folder, KeptState state) throws IOException {
+  private void settle(StateFolder folder, SavedVmState state) throws IOException {
     if (state.record().sealed() && left(state) == state.record().disks().size()) {
       folder.complete(state.record().id());
     } else {
@@ -120,7 +120,7 @@ public final class VmStates {
     }
   }
 
-  private void sweep(StateFolder folder, KeptState state) throws IOException {
+  private void sweep(StateFolder folder, SavedVmState state) throws IOException {
     int left = left(state);
     if (left == 0) {
       folder.discard(state.record().id());
@@ -130,7 +130,7 @@ public final class VmStates {
   }
 
   /// How many of its snapshots are there, or can come back.
-  private int left(KeptState state) throws IOException {
+  private int left(SavedVmState state) throws IOException {
     int left = 0;
     for (StateRecord.Member member : state.record().disks()) {
       if (context.read(tx -> isThere(tx, member)) || isInUnknownFile(member)) {

@@ -4,8 +4,8 @@ package io.varve.engine.internal.upgrade;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
-import io.varve.engine.internal.lifecycle.ClockWatch;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
@@ -32,7 +32,7 @@ final class UpkeepRows {
   private final CatalogTx tx;
   private final UUID pool;
   private final List<UpkeepFile.Line> unknown = new ArrayList<>();
-  private final List<ClockWatch.Jump> jumps = new ArrayList<>();
+  private final List<ClockJumps.Jump> jumps = new ArrayList<>();
   private @Nullable Instant lastRun;
   private @Nullable Instant trashDoubtedSince;
 
@@ -47,7 +47,7 @@ final class UpkeepRows {
     lines.forEach(rows::add);
     lines.stream().filter(line -> line.kind().equals("making")).forEach(rows::interrupted);
     if (rows.lastRun != null || rows.trashDoubtedSince != null) {
-      new ClockRow(new ClockWatch(rows.lastRun, rows.jumps), rows.trashDoubtedSince)
+      new ClockRow(new ClockJumps(rows.lastRun, rows.jumps), rows.trashDoubtedSince)
           .store(tx, pool);
     }
     return rows.unknown;
@@ -195,7 +195,7 @@ final class UpkeepRows {
     Instant from = line.time("from");
     Instant to = line.time("to");
     if (from != null && to != null) {
-      jumps.add(new ClockWatch.Jump(from, to, waited));
+      jumps.add(new ClockJumps.Jump(from, to, waited));
     }
   }
 }

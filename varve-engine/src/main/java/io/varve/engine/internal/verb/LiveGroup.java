@@ -18,7 +18,7 @@ import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
-import io.varve.engine.internal.vm.VmBook;
+import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.VmDisk;
@@ -213,7 +213,7 @@ final class LiveGroup {
   /// VM with a name.
   private String program(Runners runners) throws IOException {
     String vm = args.text("vm");
-    String address = runners.book().find(vm).map(VmBook.Entry::address).orElse(vm);
+    String address = runners.registry().find(vm).map(VmRegistry.Entry::address).orElse(vm);
     return ServerAddress.is(address) ? ServerAddress.server(address) : vm;
   }
 
@@ -332,7 +332,7 @@ final class LiveGroup {
   private void thawServed(Runners runners) throws IOException {
     GuestAddress served =
         runners
-            .book()
+            .registry()
             .find(args.text("vm"))
             .map(vm -> GuestAddress.parse(vm.address()))
             .orElse(null);

@@ -11,8 +11,8 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.state.StateSource;
+import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -101,7 +101,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
           }
           first.step("change", () -> outcome.add(order.give(inside, LiveDisk.open(disks))));
           if (source != null) {
-            first.step(null, () -> source.seal(StateInTheMaking.reached(outcome.getFirst())));
+            first.step(null, () -> source.seal(VmStateWriter.reached(outcome.getFirst())));
           }
         });
     return outcome.getFirst();

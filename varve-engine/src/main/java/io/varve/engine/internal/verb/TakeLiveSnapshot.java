@@ -12,8 +12,8 @@ import io.varve.engine.internal.pool.Freezing;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.state.StateInTheMaking;
 import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.Runner;
@@ -137,7 +137,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     for (int i = 0; i < all.size(); i++) {
       parts.add(part(ready.get(i).site(), disks.get(i).found().disk().family(), all.get(i)));
     }
-    List<StateInTheMaking> kept = new ArrayList<>();
+    List<VmStateWriter> kept = new ArrayList<>();
     List<SwitchOutcome> outcome = new ArrayList<>();
     runAll(
         this,
@@ -166,7 +166,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
                     () ->
                         kept.getFirst()
                             .seal(
-                                StateInTheMaking.reached(outcome.getFirst()),
+                                VmStateWriter.reached(outcome.getFirst()),
                                 whole ? runner.vm()::files : List::of))
                 .step("complete", () -> kept.getFirst().complete());
           }
@@ -237,7 +237,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
         .toList();
   }
 
-  private StateInTheMaking begin(
+  private VmStateWriter begin(
       UUID id,
       Runner runner,
       List<LiveDisk> disks,
@@ -265,7 +265,7 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
             runner.vm().program(),
             members,
             List.of());
-    return StateInTheMaking.begin(
+    return VmStateWriter.begin(
         StateFolder.of(context, disks.getFirst().found().site()),
         record,
         runner.vm(),

@@ -42,7 +42,7 @@ public final class ChainRefresh {
     definitions.dropBackingFiles(site, family);
     if (site.virtual()
         && (!runners.writers().rows().local(site.row().id()).isEmpty()
-            || !runners.book().all().isEmpty())) {
+            || !runners.registry().all().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
           refresh(site, disk);

@@ -56,7 +56,7 @@ public final class Definitions {
   ///
   /// @throws BusyException if the definition of their VM could not be updated afterwards
   public void requireReachable(List<Resolver.Found> disks) throws IOException {
-    for (VmBook.Entry entry : defined()) {
+    for (VmRegistry.Entry entry : defined()) {
       List<Resolver.Found> idle =
           idle(
               disks.stream()
@@ -72,9 +72,9 @@ public final class Definitions {
   ///
   /// @throws RefusedException if a guest with a managed save has one of them
   public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
-    List<VmBook.Entry> entries = defined();
+    List<VmRegistry.Entry> entries = defined();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(disks);
-    for (VmBook.Entry entry : idle.isEmpty() ? List.<VmBook.Entry>of() : entries) {
+    for (VmRegistry.Entry entry : idle.isEmpty() ? List.<VmRegistry.Entry>of() : entries) {
       visit(
           entry,
           idle,
@@ -130,10 +130,10 @@ public final class Definitions {
         moved.add(disk);
       }
     }
-    List<VmBook.Entry> entries = moved.isEmpty() ? List.of() : runners.book().all();
+    List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : runners.registry().all();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
-    for (VmBook.Entry entry : entries) {
+    for (VmRegistry.Entry entry : entries) {
       try {
         if (mayNameFiles(entry, idle)) {
           visit(entry, idle, vm -> follow(vm.vm(), moved));
@@ -184,7 +184,7 @@ public final class Definitions {
 
   /// Removes the backing files of a family's disks from definitions, since merges delete them.
   void dropBackingFiles(PoolSite site, UUID family) throws IOException {
-    List<VmBook.Entry> entries = site.virtual() ? defined() : List.of();
+    List<VmRegistry.Entry> entries = site.virtual() ? defined() : List.of();
     if (entries.isEmpty()) {
       return;
     }
@@ -193,7 +193,7 @@ public final class Definitions {
             context.read(tx -> tx.disksOfFamily(family)).stream()
                 .map(disk -> new Resolver.Found(site, disk))
                 .toList());
-    for (VmBook.Entry entry : entries) {
+    for (VmRegistry.Entry entry : entries) {
       if (mayNameFiles(entry, idle)) {
         visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
       }
@@ -205,7 +205,7 @@ public final class Definitions {
   /// @throws BusyException if one could not be updated; the others were
   public void repairManagedSaves() throws IOException {
     List<String> failures = new ArrayList<>();
-    for (VmBook.Entry entry : defined()) {
+    for (VmRegistry.Entry entry : defined()) {
       try {
         visit(
             entry,
@@ -239,20 +239,20 @@ public final class Definitions {
   }
 
   /// A VM whose disks are served names no files, unless it has also other disks.
-  private static boolean mayNameFiles(VmBook.Entry entry, List<Resolver.Found> idle) {
+  private static boolean mayNameFiles(VmRegistry.Entry entry, List<Resolver.Found> idle) {
     return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
   }
 
-  private List<VmBook.Entry> defined() throws IOException {
-    return runners.book().all().stream().filter(VmBook.Entry::hasDefinition).toList();
+  private List<VmRegistry.Entry> defined() throws IOException {
+    return runners.registry().all().stream().filter(VmRegistry.Entry::hasDefinition).toList();
   }
 
-  private boolean had(VmBook.Entry entry, List<Resolver.Found> disks) {
-    return disks.stream().anyMatch(disk -> runners.book().had(entry, disk.disk().id()));
+  private boolean had(VmRegistry.Entry entry, List<Resolver.Found> disks) {
+    return disks.stream().anyMatch(disk -> runners.registry().had(entry, disk.disk().id()));
   }
 
   /// @param idle the disks for whose sake the VM must be reachable
-  private void visit(VmBook.Entry entry, List<Resolver.Found> idle, Visitor visitor)
+  private void visit(VmRegistry.Entry entry, List<Resolver.Found> idle, Visitor visitor)
       throws IOException {
     boolean reached = false;
     try (Runner vm = runners.connectGuest(entry.name())) {

@@ -34,16 +34,16 @@ public final class Runners {
   private static final Duration LONGEST_OPENING = Duration.ofSeconds(5);
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
 
-  private final VmBook book;
+  private final VmRegistry registry;
   private final OwnFiles files;
   private final VmLocator locator;
   private final DiskWriters writers;
 
-  public Runners(VmBook book, OwnFiles files, DiskWriters writers) {
+  public Runners(VmRegistry registry, OwnFiles files, DiskWriters writers) {
     this.writers = writers;
-    this.book = book;
+    this.registry = registry;
     this.files = files;
-    this.locator = new VmLocator(book, files);
+    this.locator = new VmLocator(registry, files);
   }
 
   /// @throws io.varve.engine.InvalidRequestException if no driver takes such an address
@@ -79,13 +79,13 @@ public final class Runners {
     return writers;
   }
 
-  public VmBook book() {
-    return book;
+  public VmRegistry registry() {
+    return registry;
   }
 
   /// Connects to a VM of the book.
   public Runner connect(String name) throws IOException {
-    VmBook.Entry entry = book.require(name);
+    VmRegistry.Entry entry = registry.require(name);
     if (!entry.hasDefinition()) {
       return open(entry);
     }
@@ -94,35 +94,36 @@ public final class Runners {
       return guest;
     }
     guest.close();
-    return open(book.require(name));
+    return open(registry.require(name));
   }
 
   /// The registered VM that has this identity; empty if there is none.
   ///
   /// @param address in the same hypervisor
-  public Optional<VmBook.Entry> registered(String address, VmIdentity identity) throws IOException {
-    return book.all().stream()
+  public Optional<VmRegistry.Entry> registered(String address, VmIdentity identity)
+      throws IOException {
+    return registry.all().stream()
         .filter(entry -> VmLocator.isAt(entry, address, identity))
         .findFirst();
   }
 
   /// Connects to the program that runs the guest of a VM, also where the server has its disks.
   public Runner connectGuest(String name) throws IOException {
-    VmBook.Entry entry = book.require(name);
+    VmRegistry.Entry entry = registry.require(name);
     return entry.hasDefinition()
         ? locator.connect(entry)
-        : open(new VmBook.Entry(name, entry.guestAddress()));
+        : open(new VmRegistry.Entry(name, entry.guestAddress()));
   }
 
   /// Connects to the writer of a VM's disks, which is its hypervisor or a server.
-  public Runner open(VmBook.Entry entry) throws VmException {
+  public Runner open(VmRegistry.Entry entry) throws VmException {
     return ServerAddress.is(entry.address())
         ? connect(entry, address -> ServedVm.connect(writers, address))
         : connect(entry);
   }
 
   /// Connects to a hypervisor.
-  public static Runner connect(VmBook.Entry entry) throws VmException {
+  public static Runner connect(VmRegistry.Entry entry) throws VmException {
     return connect(entry, VmLinks::connect);
   }
 
@@ -131,7 +132,7 @@ public final class Runners {
   }
 
   /// A VM that did not answer is not asked again in the same call.
-  private static Runner connect(VmBook.Entry entry, Connector connector) throws VmException {
+  private static Runner connect(VmRegistry.Entry entry, Connector connector) throws VmException {
     entry.requireIntact();
     VmException silent = Call.silent(entry.address());
     if (silent != null) {
@@ -152,7 +153,7 @@ public final class Runners {
   /// server counts as one.
   public @Nullable Runner of(Path file) throws IOException {
     Runner found = attached(file);
-    for (VmBook.Entry entry : found == null ? book.all() : List.<VmBook.Entry>of()) {
+    for (VmRegistry.Entry entry : found == null ? registry.all() : List.<VmRegistry.Entry>of()) {
       found = having(file, entry);
       if (found != null) {
         break;
@@ -164,7 +165,7 @@ public final class Runners {
   /// Connects to the writer that the disk's attachment names, if it has this file open.
   public @Nullable Runner attached(Path file) throws IOException {
     String server = serverOf(file);
-    return server == null ? null : having(file, new VmBook.Entry(server, server));
+    return server == null ? null : having(file, new VmRegistry.Entry(server, server));
   }
 
   private @Nullable String serverOf(Path file) throws IOException {
@@ -172,7 +173,7 @@ public final class Runners {
     return disk == null ? null : writers.serverOf(disk);
   }
 
-  private @Nullable Runner having(Path file, VmBook.Entry entry) throws IOException {
+  private @Nullable Runner having(Path file, VmRegistry.Entry entry) throws IOException {
     Runner runner = attempt(entry);
     if (runner == null) {
       return null;
@@ -231,8 +232,10 @@ public final class Runners {
   /// for an unknown program.
   private void requireOwnerReachable(Path file, ImageInUseException refusal) throws IOException {
     LayerRow layer = files.layer(file);
-    for (VmBook.Entry entry : book.all()) {
-      if (layer != null && !ServerAddress.is(entry.address()) && book.had(entry, layer.disk())) {
+    for (VmRegistry.Entry entry : registry.all()) {
+      if (layer != null
+          && !ServerAddress.is(entry.address())
+          && registry.had(entry, layer.disk())) {
         try (Runner runner = connect(entry.name())) {
           runner.vm().disks();
         } catch (VmGoneException _) {
@@ -255,7 +258,7 @@ public final class Runners {
   private Runner server(Path file, String address, ImageInUseException refusal) throws IOException {
     long end = System.nanoTime() + LONGEST_OPENING.toNanos();
     while (System.nanoTime() < end) {
-      Runner server = having(file, new VmBook.Entry(address, address));
+      Runner server = having(file, new VmRegistry.Entry(address, address));
       if (server != null) {
         return server;
       }
@@ -278,7 +281,7 @@ public final class Runners {
   }
 
   /// Null for a VM that cannot be reached. [#holding] reports it if it is the one.
-  private @Nullable Runner attempt(VmBook.Entry entry) throws IOException {
+  private @Nullable Runner attempt(VmRegistry.Entry entry) throws IOException {
     try {
       return entry.hasDefinition() ? connect(entry.name()) : open(entry);
     } catch (VmException _) {

@@ -23,16 +23,16 @@ import org.jspecify.annotations.Nullable;
 final class VmLocator {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
-  private final VmBook book;
+  private final VmRegistry registry;
   private final OwnFiles files;
 
-  VmLocator(VmBook book, OwnFiles files) {
-    this.book = book;
+  VmLocator(VmRegistry registry, OwnFiles files) {
+    this.registry = registry;
     this.files = files;
   }
 
-  /// Connects to the guest of a VM for which [VmBook.Entry#hasDefinition] is true.
-  Runner connect(VmBook.Entry entry) throws IOException {
+  /// Connects to the guest of a VM for which [VmRegistry.Entry#hasDefinition] is true.
+  Runner connect(VmRegistry.Entry entry) throws IOException {
     Runner runner = find(entry);
     try {
       record(entry, runner.vm().identity());
@@ -45,7 +45,7 @@ final class VmLocator {
     return runner;
   }
 
-  private Runner find(VmBook.Entry entry) throws IOException {
+  private Runner find(VmRegistry.Entry entry) throws IOException {
     String id = entry.id();
     if (id != null) {
       try {
@@ -80,17 +80,17 @@ final class VmLocator {
     OTHER_DISKS
   }
 
-  private Match match(VmBook.Entry entry, String address) throws IOException {
+  private Match match(VmRegistry.Entry entry, String address) throws IOException {
     try (Runner runner = connect(entry, address)) {
       VmIdentity identity = runner.vm().identity();
-      for (VmBook.Entry other : book.all()) {
+      for (VmRegistry.Entry other : registry.all()) {
         if (identity != null
             && !other.name().equals(entry.name())
             && isAt(other, address, identity)) {
           return Match.REGISTERED;
         }
       }
-      return entry.lastSeen().isEmpty() || hasRecordedDisk(entry, runner.vm())
+      return entry.recordedDisks().isEmpty() || hasRecordedDisk(entry, runner.vm())
           ? Match.SAME_DISKS
           : Match.OTHER_DISKS;
     } catch (VmGoneException _) {
@@ -99,28 +99,28 @@ final class VmLocator {
   }
 
   /// True if a record has this identity in the hypervisor of this address.
-  static boolean isAt(VmBook.Entry entry, String address, VmIdentity identity) {
+  static boolean isAt(VmRegistry.Entry entry, String address, VmIdentity identity) {
     return identity.id().equals(entry.id())
         && Runners.addressBeside(entry.guestAddress(), identity.id())
             .equals(Runners.addressBeside(address, identity.id()));
   }
 
-  private boolean hasRecordedDisk(VmBook.Entry entry, RunningVm vm) throws IOException {
+  private boolean hasRecordedDisk(VmRegistry.Entry entry, RunningVm vm) throws IOException {
     for (VmDisk disk : vm.disks()) {
       LayerRow layer = disk.writable() ? files.layer(disk.file()) : null;
-      if (layer != null && book.had(entry, layer.disk())) {
+      if (layer != null && registry.had(entry, layer.disk())) {
         return true;
       }
     }
     return vm.served().stream()
-        .anyMatch(
-            disk -> entry.lastSeen().stream().anyMatch(seen -> seen.address().equals(disk.name())));
+        .anyMatch(disk ->
+            entry.recordedDisks().stream().anyMatch(seen -> seen.address().equals(disk.name())));
   }
 
   /// The address of the VM that has a recorded disk; null if none has.
-  private @Nullable String search(VmBook.Entry entry) throws IOException {
+  private @Nullable String search(VmRegistry.Entry entry) throws IOException {
     List<String> found = new ArrayList<>();
-    if (!entry.lastSeen().isEmpty()) {
+    if (!entry.recordedDisks().isEmpty()) {
       for (String id : VmLinks.ids(entry.guestAddress())) {
         String address = Runners.addressBeside(entry.guestAddress(), id);
         if (match(entry, address) == Match.SAME_DISKS) {
@@ -138,17 +138,17 @@ final class VmLocator {
     return found.isEmpty() ? null : found.getFirst();
   }
 
-  private static Runner connect(VmBook.Entry entry, String address) throws VmException {
-    return Runners.connect(new VmBook.Entry(entry.name(), address));
+  private static Runner connect(VmRegistry.Entry entry, String address) throws VmException {
+    return Runners.connect(new VmRegistry.Entry(entry.name(), address));
   }
 
-  private void record(VmBook.Entry entry, @Nullable VmIdentity identity) throws IOException {
+  private void record(VmRegistry.Entry entry, @Nullable VmIdentity identity) throws IOException {
     if (identity == null) {
       return;
     }
     String address = Runners.addressBeside(entry.guestAddress(), identity.name());
     if (!identity.id().equals(entry.id()) || !address.equals(entry.guestAddress())) {
-      book.identify(entry.name(), identity.id(), address);
+      registry.identify(entry.name(), identity.id(), address);
     }
   }
 }

@@ -35,7 +35,8 @@ class StateFolderTest {
     StateRecord second = make(states, 2);
     StateRecord first = make(states, 1);
     assertThat(states.all()).extracting(each -> each.record().name()).containsExactly("s1", "s2");
-    Path notes = folder.resolve("states").resolve(first.id().toString()).resolve(KeptState.RECORD);
+    Path notes =
+        folder.resolve("states").resolve(first.id().toString()).resolve(SavedVmState.RECORD);
     Files.delete(notes);
     assertThat(states.all()).extracting(each -> each.record().name()).containsExactly("s1", "s2");
     states.discard(second.id());

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Schedules;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.Run;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.SnapshotView;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/// Implements [Copies].
+public final class CopiesImpl implements Copies {
+  private final Parts parts;
+  private final EngineServices services;
+  private final Schedules schedules;
+  private final ReplicationState book;
+  private final FollowedSources follows;
+
+  public CopiesImpl(Parts parts, EngineServices services, Schedules schedules) {
+    this.parts = parts;
+    this.services = services;
+    this.schedules = schedules;
+    this.book = new ReplicationState(parts.context());
+    this.follows = new FollowedSources(parts.context(), services, schedules);
+  }
+
+  @Override
+  public Connection connect(InputStream in, OutputStream out) {
+    return Problems.guard(() -> Sender.open(parts, services, schedules, new WireProtocol(in, out)));
+  }
+
+  @Override
+  public Run begin(List<String> disks, Snapshotting policy) {
+    return new ReplicationRun(parts, services, schedules, disks, policy);
+  }
+
+  @Override
+  public void receive(String pool, @Nullable String disk, InputStream in, OutputStream out) {
+    Receiver.serve(parts, services, parts.resolver().pool(pool), disk, in, out);
+  }
+
+  @Override
+  public boolean follow(String what, String to, boolean on) {
+    return Problems.guard(() -> on ? follows.add(what, to) : follows.remove(what, to));
+  }
+
+  @Override
+  public List<Followed> followed() {
+    return Problems.guard(follows::all);
+  }
+
+  @Override
+  public List<String> disks(String what) {
+    return Problems.guard(() -> follows.disks(what));
+  }
+
+  @Override
+  public List<CopyView> list() {
+    return list((_, problem) -> {
+      throw problem;
+    });
+  }
+
+  @Override
+  public List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
+    return Problems.guard(() -> {
+      List<Followed> followed = followed();
+      List<CopyView> views = new ArrayList<>();
+      for (PoolRow pool : parts.context().respondingPools()) {
+        try {
+          addViews(new PoolSite(pool), followed, views);
+        } catch (IOException | VarveException e) {
+          unreadable.accept(pool.name(), Problems.of(e));
+        }
+      }
+      views.sort(Comparator.comparing(CopyView::disk).thenComparing(CopyView::to));
+      return views;
+    });
+  }
+
+  private void addViews(PoolSite site, List<Followed> followed, List<CopyView> views)
+      throws IOException {
+    site.requirePresent();
+    for (ReplicationRow row : book.all(site)) {
+      DiskRow disk = parts.context().read(tx -> tx.disk(row.disk())).orElse(null);
+      if (disk != null) {
+        views.add(view(new Resolver.Found(site, disk), row, followed));
+      }
+    }
+  }
+
+  private CopyView view(Resolver.Found found, ReplicationRow row, List<Followed> followed) {
+    String disk = found.address();
+    SourceHistory history = SourceHistory.of(services, DiskAddress.parseDisk(disk));
+    SnapshotView base = history.find(row.base());
+    List<SnapshotView> missing = new ArrayList<>(history.currentBranch());
+    missing.removeAll(new HashSet<>(history.upTo(base)));
+    // After a revert the receiver may have every snapshot while the replica is on another one.
+    boolean current = base != null && base.equals(history.current()) && !row.position().pending();
+    boolean following = isFollowed(followed, disk, row.destination());
+    return new CopyView(
+        disk,
+        row.destination(),
+        base == null ? null : base.name(),
+        row.position().time(),
+        current ? 0 : Math.max(1, missing.size()),
+        row.problem().isEmpty() ? null : row.problem(),
+        following,
+        book.omitted(found, history, ReplicationState.received(row, history)),
+        row.followed() && !following);
+  }
+
+  private static boolean isFollowed(List<Followed> followed, String disk, String to) {
+    return followed.stream().anyMatch(each -> each.to().equals(to) && each.disks().contains(disk));
+  }
+
+  @Override
+  public void failed(DiskAddress disk, String to, String why) {
+    Problems.guard(() -> {
+      Resolver.Found found = parts.resolver().disk(disk);
+      book.failed(found, to, why, isFollowed(followed(), found.address(), to));
+      return true;
+    });
+  }
+
+  @Override
+  public void forget(DiskAddress disk, String to) {
+    Problems.guard(() -> {
+      Resolver.Found found = parts.resolver().disk(disk);
+      book.forget(found, to);
+      ReplicaHolds.update(parts, DiskAddress.parseDisk(found.address()));
+      return true;
+    });
+  }
+}

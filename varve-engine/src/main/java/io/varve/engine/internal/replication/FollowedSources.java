@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.Schedules;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmView;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/// The pools, disks and VMs that this home's upkeep replicates. The destinations are stored in
+/// [FollowFiles]; a pool records only that a replica is followed.
+final class FollowedSources {
+  private final Context context;
+  private final EngineServices services;
+  private final Schedules schedules;
+  private final FollowFiles files;
+
+  FollowedSources(Context context, EngineServices services, Schedules schedules) {
+    this.context = context;
+    this.services = services;
+    this.schedules = schedules;
+    this.files = new FollowFiles(context.config().home());
+  }
+
+  private static String name(ScheduleSubject subject) {
+    return subject.kind().name().toLowerCase(Locale.ROOT) + ":" + subject.name();
+  }
+
+  /// The subject by its current name. If a followed disk was deleted, its name is followed.
+  private String subject(FollowFiles.Follow follow) {
+    UUID id = follow.disk();
+    DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
+    PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
+    return disk == null || pool == null
+        ? follow.subject()
+        : "disk:" + pool.name() + "/" + disk.name();
+  }
+
+  /// @return false if it was followed already
+  boolean add(String what, String to) throws IOException {
+    ScheduleSubject subject = schedules.subject(what);
+    UUID disk =
+        subject.kind() == ScheduleSubject.Kind.DISK ? resolve(subject.name()).disk().id() : null;
+    FollowFiles.Follow wanted = new FollowFiles.Follow(name(subject), to, disk);
+    List<FollowFiles.Follow> same = matching(to, name(subject)::equals);
+    if (same.equals(List.of(wanted))) {
+      return false;
+    }
+
+    files.put(wanted);
+    for (FollowFiles.Follow older : same) {
+      if (!Objects.equals(older.disk(), disk)) {
+        files.delete(older);
+      }
+    }
+    publish(knownDisks(name(subject)).stream().map(this::resolve).toList(), to, false);
+    return same.isEmpty();
+  }
+
+  /// @param what may no longer exist
+  /// @return false if it was not followed
+  boolean remove(String what, String to) throws IOException {
+    try {
+      return remove(to, name(schedules.subject(what))::equals);
+    } catch (NotFoundException e) {
+      if (remove(to, name -> name.equals(what) || name.endsWith(":" + what))) {
+        return true;
+      }
+      throw e;
+    }
+  }
+
+  private boolean remove(String to, Predicate<String> subject) throws IOException {
+    List<FollowFiles.Follow> same = matching(to, subject);
+    for (FollowFiles.Follow follow : same) {
+      files.delete(follow);
+      publish(knownDisks(subject(follow)).stream().map(this::resolve).toList(), to, true);
+    }
+    return !same.isEmpty();
+  }
+
+  /// Records in the pool which of these disks this home follows to a destination.
+  ///
+  /// @param clear also record which it does not follow
+  void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
+    Set<String> followed = new HashSet<>();
+    matching(to, _ -> true).forEach(follow -> followed.addAll(knownDisks(subject(follow))));
+    for (Resolver.Found disk : disks) {
+      if (clear || followed.contains(disk.address())) {
+        new ReplicationState(context).setFollowed(disk, to, followed.contains(disk.address()));
+      }
+    }
+  }
+
+  private Resolver.Found resolve(String address) {
+    return new Resolver(context).disk(DiskAddress.parseDisk(address));
+  }
+
+  private List<FollowFiles.Follow> matching(String to, Predicate<String> subject)
+      throws IOException {
+    // Damaged files are reported by all().
+    return files.all(_ -> {}).stream()
+        .filter(follow -> follow.destination().equals(to) && subject.test(subject(follow)))
+        .toList();
+  }
+
+  List<Copies.Followed> all() throws IOException {
+    List<Copies.Followed> all = new ArrayList<>();
+    Consumer<Path> damaged =
+        file ->
+            all.add(
+                new Copies.Followed(
+                    file.toString(),
+                    "an unknown destination",
+                    List.of(),
+                    "this file is damaged; delete it, and repeat its varve disk send --follow"));
+    for (FollowFiles.Follow follow : files.all(damaged)) {
+      all.add(view(subject(follow), follow.destination()));
+    }
+    return all;
+  }
+
+  private Copies.Followed view(String what, String to) {
+    try {
+      return new Copies.Followed(what, to, disks(what));
+    } catch (VarveException e) {
+      return new Copies.Followed(what, to, List.of(), e.reason());
+    }
+  }
+
+  /// Empty for a subject whose problem [#all] reports.
+  private List<String> knownDisks(String what) {
+    return view(what, "").disks();
+  }
+
+  /// The addresses of a subject's disks.
+  ///
+  /// @throws RefusedException for a VM without a known disk in a pool
+  List<String> disks(String what) {
+    ScheduleSubject subject = schedules.subject(what);
+    return switch (subject.kind()) {
+      case DISK -> List.of(subject.name());
+      case POOL -> {
+        PoolSite site = new Resolver(context).pool(subject.name());
+        Problems.guard(() -> {
+          site.requirePresent();
+          return true;
+        });
+        yield context.read(tx -> tx.disksOfPool(site.row().id())).stream()
+            .map(disk -> subject.name() + "/" + disk.name())
+            .toList();
+      }
+      case VM -> disks(services.vms().show(subject.name()));
+    };
+  }
+
+  private static List<String> disks(VmView vm) {
+    // SourceGroup names the disks that are not in the VM's snapshots.
+    List<String> disks =
+        Stream.concat(
+                vm.disks().stream().map(VmDiskView::disk),
+                vm.excluded().stream().map(ExcludedDisk::served))
+            .filter(Objects::nonNull)
+            .distinct()
+            .toList();
+    if (disks.isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has no known disk in a pool%s"
+              .formatted(vm.name(), vm.problem() == null ? "" : ": " + vm.problem()),
+          "See its disks: varve vm show " + vm.name() + ".");
+    }
+    return disks;
+  }
+}

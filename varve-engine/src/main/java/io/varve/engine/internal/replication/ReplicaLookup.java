@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.SourceId;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.tree.Beneath;
+import io.varve.engine.internal.tree.Resolver;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Finds a disk's replica on the receiver, and renames replicas after their sources were renamed.
+final class ReplicaLookup {
+  private final Context context;
+  private final ReplicationState book;
+  private final Sender sender;
+  private final Resolver.Found disk;
+  private final SourceId source;
+  private final String to;
+  private final List<String> warnings;
+
+  /// The replica to update. It may not exist yet.
+  record Target(String name, Sender.Listing listing) {}
+
+  /// @param warnings receives what the user must be told
+  ReplicaLookup(
+      Context context, Sender sender, Resolver.Found disk, String to, List<String> warnings) {
+    this.context = context;
+    this.book = new ReplicationState(context);
+    this.sender = sender;
+    this.disk = disk;
+    this.source = SourceId.of(disk.disk());
+    this.to = to;
+    this.warnings = warnings;
+  }
+
+  /// @throws RefusedException if the name belongs to the replica of another disk
+  Target find(String name) throws IOException {
+    // A name that the user chose for the replica does not follow renames.
+    boolean followsName = name.equals(disk.disk().name()) && !to.endsWith("/" + name);
+    String previous = followsName ? book.replicaName(disk, to) : null;
+    if (previous != null && !previous.equals(name)) {
+      Target renamed = rename(previous, name);
+      if (renamed != null) {
+        return renamed;
+      }
+    }
+    Sender.Listing listing = sender.have(name, source);
+    UUID other = otherSource(listing);
+    Resolver.Found owner = other == null ? null : local(other);
+    if (other == null || owner == null) {
+      // If the source was deleted, this disk replaces it and continues its replica.
+      return new Target(name, listing);
+    }
+    if (!followsName || !sender.supports(WireProtocol.FOLLOWS)) {
+      throw taken(name, owner);
+    }
+    vacate(name, other);
+    return new Target(name, sender.have(name, source));
+  }
+
+  /// Returns null if the replica to update is the one under the new name.
+  private @Nullable Target rename(String previous, String name) throws IOException {
+    Sender.Listing old = haveIfOurs(previous);
+    boolean ours = source.disk().equals(old.source()) || old.has(book.base(disk, to));
+    if (!ours || otherSource(old) != null) {
+      return null;
+    }
+    if (!sender.supports(WireProtocol.FOLLOWS)) {
+      warnings.add(
+          "the receiver runs an older Varve that cannot rename a replica: '%s' is no longer updated, and '%s' replaces it"
+              .formatted(previous, name));
+      return null;
+    }
+    try {
+      Sender.Listing there = sender.have(name, source);
+      if (source.disk().equals(there.source())) {
+        return null;
+      }
+      UUID other = otherSource(there);
+      if (other != null) {
+        vacate(name, other);
+      }
+      sender.rename(previous, name, source);
+      book.renamed(disk, to, name);
+      warnings.add("renamed the replica '%s' to '%s'".formatted(previous, name));
+      return new Target(name, old);
+    } catch (RefusedException e) {
+      warnings.add("the replica keeps its name '%s' (%s)".formatted(previous, e.reason()));
+      return new Target(previous, old);
+    }
+  }
+
+  /// An empty listing if the receiver denies this sender the name.
+  private Sender.Listing haveIfOurs(String name) throws IOException {
+    try {
+      return sender.have(name, source);
+    } catch (RefusedException e) {
+      if (Sender.isDenial(e)) {
+        return Sender.Listing.NONE;
+      }
+      throw e;
+    }
+  }
+
+  /// Gives the replica of another disk that disk's current name, or a unique name if that is taken
+  /// or the disk was deleted.
+  private void vacate(String name, UUID other) throws IOException {
+    Resolver.Found owner = local(other);
+    if (owner != null && book.exists(owner, to + "/" + name)) {
+      throw taken(name, owner);
+    }
+    String free = owner == null ? null : owner.disk().name();
+    if (free == null || !isFree(free)) {
+      free = Names.withSuffix(name, "-" + other.toString().substring(0, 8));
+    }
+    sender.rename(name, free, new SourceId(source.pool(), other));
+    if (owner != null) {
+      book.renamed(owner, to, free);
+    }
+    warnings.add(
+        "renamed the replica '%s' of %s to '%s'"
+            .formatted(name, owner == null ? "a deleted disk" : owner.address(), free));
+  }
+
+  private boolean isFree(String name) throws IOException {
+    try {
+      return !sender.have(name, source).exists();
+    } catch (RefusedException e) {
+      if (Sender.isDenial(e)) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /// The source of a replica, if that is known and is not this disk. An older receiver records no
+  /// source, so the replica's newest snapshot identifies it.
+  private @Nullable UUID otherSource(Sender.Listing listing) {
+    UUID known = listing.source();
+    UUID newest = listing.newest();
+    if (known == null && newest != null) {
+      known =
+          context
+              .read(tx ->
+                  Beneath.of(tx, disk.disk()).stream().anyMatch(row -> row.id().equals(newest))
+                      ? Optional.<UUID>empty()
+                      : tx.disksOfPool(source.pool()).stream()
+                          .flatMap(each -> tx.snapshots(each.id()).stream())
+                          .filter(row -> row.id().equals(newest))
+                          .map(SnapshotRow::disk)
+                          .findFirst())
+              .orElse(null);
+    }
+    return source.disk().equals(known) ? null : known;
+  }
+
+  private Resolver.@Nullable Found local(UUID id) {
+    return context
+        .read(tx -> tx.disk(id))
+        .filter(row -> row.pool().equals(source.pool()))
+        .map(row -> new Resolver.Found(disk.site(), row))
+        .orElse(null);
+  }
+
+  private RefusedException taken(String name, Resolver.Found owner) {
+    return new RefusedException(
+        ProblemCode.DISK_EXISTS,
+        "'%s' on the receiver is the replica of %s".formatted(name, owner.address()),
+        "Rename that replica on the receiver, or send to another name (POOL/NAME).");
+  }
+}

@@ -1,0 +1,281 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.CancelledException;
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.Schedules;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Beneath;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.VmView;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
+/// also if its disks go to several destinations. For one thread.
+final class ReplicationRun implements Copies.Run {
+  private final Parts parts;
+  private final EngineServices services;
+  private final Schedules schedules;
+  private final Set<String> selected;
+  private final Copies.Snapshotting policy;
+
+  /// By the address of the group's first disk.
+  private final Map<String, SourceSnapshots.Selection> selections = new HashMap<>();
+
+  private @Nullable List<VmView> vms;
+  private @Nullable Set<String> dailyDisks;
+
+  /// @param selected addresses of all disks that the run replicates
+  ReplicationRun(
+      Parts parts,
+      EngineServices services,
+      Schedules schedules,
+      List<String> selected,
+      Copies.Snapshotting policy) {
+    this.parts = parts;
+    this.services = services;
+    this.schedules = schedules;
+    this.selected = new HashSet<>(selected);
+    this.policy = policy;
+  }
+
+  @Override
+  public void send(
+      Copies.Connection connection,
+      List<String> disks,
+      @Nullable String as,
+      String to,
+      Copies.Listener listener) {
+    if (!(connection instanceof Sender sender)) {
+      throw new IllegalArgumentException("the connection does not come from Copies.connect");
+    }
+    Map<String, Resolver.Found> left = new LinkedHashMap<>();
+    for (String disk : disks) {
+      try {
+        Resolver.Found found = parts.resolver().disk(DiskAddress.parseDisk(disk));
+        left.put(found.address(), found);
+      } catch (VarveException e) {
+        listener.failed(disk, e);
+      }
+    }
+    selected.addAll(left.keySet());
+    List<Batch> batches = new ArrayList<>();
+    while (!left.isEmpty()) {
+      Resolver.Found first = left.values().iterator().next();
+      try {
+        SourceGroup group = SourceGroup.of(parts.resolver(), first, vms(), selected);
+        List<Resolver.Found> members = new ArrayList<>();
+        for (Resolver.Found disk : group.disks()) {
+          if (left.remove(disk.address()) != null) {
+            members.add(disk);
+          }
+        }
+        members.sort(Comparator.comparingLong(this::generation));
+        batches.add(new Batch(group, members));
+      } catch (VarveException e) {
+        left.remove(first.address());
+        listener.failed(first.address(), e);
+      }
+    }
+    // The replica of a fast clone is cloned from that of its original.
+    batches.sort(Comparator.comparingLong(batch -> generation(batch.members.getLast())));
+    for (Batch batch : batches) {
+      new GroupTransfer(sender, batch, as, to).run(listener);
+    }
+
+    List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
+    try {
+      new FollowedSources(parts.context(), services, schedules).publish(sent, to, false);
+    } catch (IOException | VarveException e) {
+      parts
+          .context()
+          .warn("other homes do not see that the replicas at " + to + " are followed", e);
+    }
+  }
+
+  /// @throws VarveException if the disk was not replicated
+  CopyOutcome sendOne(Sender sender, DiskAddress disk, String as, String to) {
+    List<CopyOutcome> outcomes = new ArrayList<>();
+    send(
+        sender,
+        List.of(disk.toString()),
+        as,
+        to,
+        new Copies.Listener() {
+          @Override
+          public void sent(CopyOutcome outcome) {
+            outcomes.add(outcome);
+          }
+
+          @Override
+          public void failed(String disk, VarveException why) {
+            throw why;
+          }
+        });
+    return outcomes.getFirst();
+  }
+
+  private List<VmView> vms() {
+    if (vms == null) {
+      vms = services.vms().list();
+    }
+    return vms;
+  }
+
+  /// The run's policy for one group. Received snapshots count as scheduled ones, and so may those
+  /// of a schedule that has ended, so only a schedule that is in force is waited for.
+  private Copies.Snapshotting policy(SourceGroup group) {
+    if (policy != Copies.Snapshotting.UNLESS_SCHEDULED) {
+      return policy;
+    }
+    if (dailyDisks == null) {
+      dailyDisks = schedules.dailyDisks();
+    }
+    return dailyDisks.containsAll(group.disks().stream().map(Resolver.Found::address).toList())
+        ? policy
+        : Copies.Snapshotting.IF_CHANGED;
+  }
+
+  /// How many other disks a disk is backed by.
+  private long generation(Resolver.Found disk) {
+    return parts.context().read(tx -> Beneath.of(tx, disk.disk())).stream()
+        .map(SnapshotRow::disk)
+        .distinct()
+        .count();
+  }
+
+  /// @param members the disks of the group that go to this destination
+  private record Batch(SourceGroup group, List<Resolver.Found> members) {}
+
+  private interface Step {
+    void run(String disk, DiskTransfer transfer) throws IOException;
+  }
+
+  /// Replicates one group to one destination.
+  private final class GroupTransfer {
+    private final Sender sender;
+    private final SourceGroup group;
+    private final SourceSnapshots snapshots;
+    private final Map<String, DiskTransfer> transfers = new LinkedHashMap<>();
+    private final Map<String, VarveException> failures = new LinkedHashMap<>();
+
+    GroupTransfer(Sender sender, Batch batch, @Nullable String as, String to) {
+      this.sender = sender;
+      this.group = batch.group;
+      this.snapshots = new SourceSnapshots(parts.context(), services, group);
+      for (Resolver.Found disk : batch.members) {
+        String name = as == null ? disk.disk().name() : as;
+        transfers.put(disk.address(), new DiskTransfer(parts, services, sender, disk, name, to));
+      }
+    }
+
+    void run(Copies.Listener listener) {
+      each((_, transfer) -> transfer.open());
+      each((disk, transfer) -> transfer.send(selection().snapshots().get(disk)));
+      if (!failures.isEmpty()) {
+        String cause = failures.keySet().iterator().next();
+        transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, heldBack(cause)));
+      }
+      each((_, transfer) -> transfer.finish());
+      SourceSnapshots.Selection selection = selections.get(key());
+      VarveException noSnapshot = selection == null ? null : selection.failure();
+      if (noSnapshot != null) {
+        transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, stale(noSnapshot)));
+      }
+      List<String> warnings = new ArrayList<>(group.leftOut());
+      List<UUID> jobs = failures.isEmpty() ? cleanUp(warnings) : List.of();
+      if (selection != null) {
+        warnings.addAll(selection.warnings());
+      }
+      for (Map.Entry<String, DiskTransfer> each : transfers.entrySet()) {
+        VarveException failure = failures.get(each.getKey());
+        if (failure != null) {
+          listener.failed(each.getKey(), failure);
+          continue;
+        }
+        // What concerns the whole group is reported once.
+        each.getValue().warn(warnings);
+        listener.sent(each.getValue().outcome(selection != null && selection.upToDate(), jobs));
+        warnings.clear();
+        jobs = List.of();
+      }
+    }
+
+    /// Runs a step for each disk that has not failed yet.
+    private void each(Step step) {
+      transfers.forEach((disk, transfer) -> {
+        try {
+          if (!failures.containsKey(disk)) {
+            sender.guard(() -> {
+              step.run(disk, transfer);
+              return true;
+            });
+          }
+        } catch (CancelledException e) {
+          throw e;
+        } catch (VarveException e) {
+          failures.put(disk, e);
+        }
+      });
+    }
+
+    private String key() {
+      return group.disks().getFirst().address();
+    }
+
+    private SourceSnapshots.Selection selection() throws IOException {
+      SourceSnapshots.Selection known = selections.get(key());
+      if (known == null) {
+        boolean force = transfers.values().stream().anyMatch(DiskTransfer::needsNewSnapshot);
+        known = snapshots.select(policy(group), force);
+        selections.put(key(), known);
+      }
+      return known;
+    }
+
+    private List<UUID> cleanUp(List<String> warnings) {
+      try {
+        return Problems.guard(snapshots::deleteUnneeded);
+      } catch (VarveException e) {
+        warnings.add("old replication snapshots stay until the next run: " + e.reason());
+        return List.of();
+      }
+    }
+
+    private static VarveException heldBack(String cause) {
+      return new RefusedException(
+          ProblemCode.CONFLICT,
+          "the replica was not moved to the new snapshot, because %s of the same VM failed"
+              .formatted(cause),
+          "Fix that disk's problem and send again.");
+    }
+
+    private static VarveException stale(VarveException cause) {
+      String reason =
+          "only existing snapshots were replicated, because no new one could be taken: "
+              + cause.reason();
+      return cause instanceof BusyException
+          ? new BusyException(cause.code(), reason, cause.cure(), cause)
+          : new RefusedException(cause.code(), reason, cause.cure(), cause);
+    }
+  }
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.Names;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.SnapshotView;
+import io.varve.image.qcow2.format.VarveIdentity;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/// Reads and writes the sender's [ReplicationRow]s, and the marks of the snapshots that it sends.
+final class ReplicationState {
+  private final Context context;
+
+  ReplicationState(Context context) {
+    this.context = context;
+  }
+
+  /// The rows of a pool, without those of deleted disks.
+  List<ReplicationRow> all(PoolSite site) {
+    return context.read(tx -> ReplicationRow.ofPool(tx, site.row().id()));
+  }
+
+  private Optional<ReplicationRow> find(Resolver.Found disk, String to) {
+    return context.read(tx -> table(tx, disk).get(ReplicationRow.key(disk.disk().id(), to)));
+  }
+
+  private static RowTable<ReplicationRow> table(CatalogTx tx, Resolver.Found disk) {
+    return ReplicationRow.ROWS.in(tx, disk.disk().pool());
+  }
+
+  boolean exists(Resolver.Found disk, String to) {
+    return find(disk, to).isPresent();
+  }
+
+  @Nullable UUID base(Resolver.Found disk, String to) {
+    return find(disk, to).map(ReplicationRow::base).orElse(null);
+  }
+
+  /// The name under which the disk was last sent; null if it is not known.
+  @Nullable String replicaName(Resolver.Found disk, String to) throws IOException {
+    String name = find(disk, to).map(ReplicationRow::name).orElse("");
+    if (Names.isValid(name)) {
+      return name;
+    }
+
+    // Older versions recorded no name, but a frozen layer keeps the name that its disk had.
+    UUID base = base(disk, to);
+    for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
+      if (row.id().equals(base) && row.kind() == SnapshotKind.STORAGE) {
+        LayerRow layer = context.read(tx -> Layers.require(tx, row.layer()));
+        return LayerFiles.identity(disk.site().file(layer))
+            .map(VarveIdentity::diskName)
+            .orElse(null);
+      }
+    }
+    return null;
+  }
+
+  /// Records that the receiver has a snapshot.
+  ///
+  /// @param others the snapshots that it also has, except the ancestors of `base`
+  /// @param current the replica has been moved to it
+  void replicated(
+      Resolver.Found disk,
+      String to,
+      String name,
+      UUID base,
+      List<UUID> others,
+      boolean current,
+      @Nullable String problem) {
+    ReplicationRow.Position position =
+        new ReplicationRow.Position(base, !current, others, Instant.ofEpochMilli(context.now()));
+    change(
+        disk,
+        to,
+        true,
+        row ->
+            row.withName(name).withPosition(position).withProblem(problem == null ? "" : problem));
+  }
+
+  /// The snapshots that the receiver is known to have.
+  static Set<UUID> received(ReplicationRow row, SourceHistory history) {
+    Set<UUID> ids = new HashSet<>(row.position().others());
+    history.upTo(history.find(row.base())).forEach(view -> ids.add(view.id()));
+    return ids;
+  }
+
+  /// The names of the snapshots on other branches than the current one that the receiver lacks.
+  /// Those that were taken only to be replicated do not count.
+  List<String> omitted(Resolver.Found disk, SourceHistory history, Set<UUID> received) {
+    List<SnapshotView> omitted = new ArrayList<>(history.besides(history.current()));
+    omitted.removeIf(view -> received.contains(view.id()));
+    omitted.removeAll(temporary(disk, omitted));
+    return omitted.stream().map(SnapshotView::name).toList();
+  }
+
+  void renamed(Resolver.Found disk, String to, String name) {
+    change(disk, to, false, row -> row.withName(name));
+  }
+
+  /// @param followed record it even if the disk was never sent to this destination
+  void failed(Resolver.Found disk, String to, String why, boolean followed) {
+    change(
+        disk, to, followed, row -> row.withProblem(why).withFollowed(followed || row.followed()));
+  }
+
+  void setFollowed(Resolver.Found disk, String to, boolean followed) {
+    change(disk, to, false, row -> row.withFollowed(followed));
+  }
+
+  private void change(
+      Resolver.Found disk, String to, boolean create, UnaryOperator<ReplicationRow> change) {
+    UUID id = disk.disk().id();
+    context.write(tx -> {
+      Optional<ReplicationRow> stored = table(tx, disk).get(ReplicationRow.key(id, to));
+      if (create || stored.isPresent()) {
+        table(tx, disk).put(change.apply(stored.orElse(ReplicationRow.empty(id, to))));
+      }
+    });
+  }
+
+  void forget(Resolver.Found disk, String to) {
+    context.write(tx -> table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to)));
+  }
+
+  /// Those of `snapshots` that were taken only to be replicated.
+  List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots) {
+    return context.read(tx ->
+        snapshots.stream()
+            .filter(
+                view -> remark(tx, disk, view).isFrom(RemarkRow.Origin.REPLICATION, view.name()))
+            .toList());
+  }
+
+  boolean isScheduled(Resolver.Found disk, SnapshotView snapshot) {
+    return context
+        .read(tx -> remark(tx, disk, snapshot))
+        .isFrom(RemarkRow.Origin.SCHEDULE, snapshot.name());
+  }
+
+  /// When a snapshot was taken. For a received one, `created` is the time of its arrival.
+  Instant taken(Resolver.Found disk, SnapshotView snapshot) {
+    Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();
+    return recorded == null ? snapshot.created() : recorded;
+  }
+
+  /// True for a snapshot that no user took.
+  boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
+    return isScheduled(disk, snapshot) || !temporary(disk, List.of(snapshot)).isEmpty();
+  }
+
+  private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, SnapshotView snapshot) {
+    return RemarkRow.ROWS
+        .in(tx, disk.disk().pool())
+        .get(snapshot.id())
+        .orElse(RemarkRow.empty(snapshot.id(), disk.disk().id()));
+  }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmView;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Disks that are replicated from one snapshot: the selected disks of a VM, or a single disk.
+///
+/// @param vm null for a disk that belongs to no known VM
+/// @param disks those that are selected for replication
+/// @param all those that the group's snapshots cover, selected or not
+/// @param leftOut names the VM's disks that are not replicated, one sentence each
+record SourceGroup(
+    @Nullable VmView vm,
+    List<Resolver.Found> disks,
+    List<Resolver.Found> all,
+    List<String> leftOut) {
+  /// @param selected addresses of all disks that the run replicates
+  static SourceGroup of(
+      Resolver resolver, Resolver.Found disk, List<VmView> vms, Set<String> selected) {
+    for (VmView vm : vms) {
+      if (vm.disks().stream().anyMatch(each -> disk.address().equals(each.disk()))) {
+        return of(resolver, vm, selected);
+      }
+    }
+    return new SourceGroup(null, List.of(disk), List.of(disk), List.of());
+  }
+
+  private static SourceGroup of(Resolver resolver, VmView vm, Set<String> selected) {
+    List<Resolver.Found> all = new ArrayList<>();
+    List<String> leftOut = new ArrayList<>();
+    for (ExcludedDisk each : vm.excluded()) {
+      leftOut.add(
+          "disk %s is not replicated %swith VM '%s': the VM's snapshots cannot include it"
+              .formatted(each.label(), each.served() == null ? "" : "atomically ", vm.name()));
+    }
+    if (vm.problem() != null) {
+      leftOut.add("VM '%s' may have more disks: %s".formatted(vm.name(), vm.problem()));
+    }
+    for (VmDiskView each : vm.disks()) {
+      String address = each.disk();
+      if (address == null) {
+        // Named above.
+        continue;
+      }
+      all.add(resolver.disk(DiskAddress.parseDisk(address)));
+      if (!selected.contains(address)) {
+        leftOut.add(
+            "disk %s of VM '%s' is not replicated: it was not selected (vm:%2$s selects all)"
+                .formatted(address, vm.name()));
+      }
+    }
+    List<Resolver.Found> disks =
+        all.stream().distinct().filter(each -> selected.contains(each.address())).toList();
+    return new SourceGroup(
+        vm, disks, disks.size() > 1 ? all.stream().distinct().toList() : disks, leftOut);
+  }
+
+  /// The VM that must be snapshotted as a whole; null for a single disk.
+  @Nullable String atomicVm() {
+    return vm != null && disks.size() > 1 ? vm.name() : null;
+  }
+}

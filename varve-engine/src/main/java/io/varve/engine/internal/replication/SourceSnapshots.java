@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.image.storage.ImageUse;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Selects or takes the snapshot that a [SourceGroup] is replicated from, and deletes snapshots
+/// that were taken for replication once no replica needs them.
+final class SourceSnapshots {
+  private static final DateTimeFormatter NAME =
+      DateTimeFormatter.ofPattern("'copy-'yyyy-MM-dd-HHmmss");
+
+  /// A scheduled snapshot of this age shows that a daily schedule is still running.
+  private static final Duration RECENT = Duration.ofHours(25);
+
+  private final Context context;
+  private final EngineServices services;
+  private final ReplicationState book;
+  private final SourceGroup group;
+
+  /// @param snapshots by the address of their disk; a disk without snapshots is missing
+  /// @param upToDate they have the content that the disks had when they were selected
+  /// @param failure why no snapshot could be taken; `snapshots` are the existing ones then
+  record Selection(
+      Map<String, SnapshotView> snapshots,
+      boolean upToDate,
+      List<String> warnings,
+      @Nullable VarveException failure) {}
+
+  SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
+    this.context = context;
+    this.services = services;
+    this.book = new ReplicationState(context);
+    this.group = group;
+  }
+
+  private static DiskAddress address(Resolver.Found disk) {
+    return DiskAddress.parseDisk(disk.address());
+  }
+
+  /// @param force take a snapshot even if the disks are unchanged
+  Selection select(Copies.Snapshotting policy, boolean force) throws IOException {
+    List<String> warnings = new ArrayList<>();
+    Map<String, SnapshotView> existing = existing(warnings);
+    boolean complete = warnings.isEmpty();
+    try {
+      boolean upToDate = complete && isUnchanged();
+      if (policy == Copies.Snapshotting.NEVER) {
+        return new Selection(existing, upToDate, warnings, null);
+      }
+      boolean scheduled =
+          policy == Copies.Snapshotting.UNLESS_SCHEDULED && complete && isRecent(existing);
+      if (!force && (upToDate || scheduled)) {
+        return new Selection(existing, upToDate, warnings, null);
+      }
+      return take();
+    } catch (VarveException e) {
+      return new Selection(existing, false, warnings, e);
+    }
+  }
+
+  private boolean isUnchanged() {
+    return group.disks().stream().allMatch(disk -> services.disks().isUnchanged(address(disk)));
+  }
+
+  private boolean isRecent(Map<String, SnapshotView> snapshots) throws IOException {
+    Instant now = Instant.ofEpochMilli(context.now());
+    for (Resolver.Found disk : group.disks()) {
+      SnapshotView view = snapshots.get(disk.address());
+      if (view == null
+          || !book.isScheduled(disk, view)
+          || view.created().isAfter(now)
+          || view.created().isBefore(now.minus(RECENT))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /// The newest existing snapshot of the group. Warns unless that is every disk's current one.
+  private Map<String, SnapshotView> existing(List<String> warnings) {
+    Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
+    Map<String, SnapshotView> current = new LinkedHashMap<>();
+    for (Resolver.Found disk : group.disks()) {
+      List<SnapshotView> branch = SourceHistory.of(services, address(disk)).currentBranch();
+      branches.put(disk.address(), branch);
+      if (branch.isEmpty()) {
+        warnings.add(disk.address() + " has no snapshot and is not replicated");
+      } else {
+        current.put(disk.address(), branch.getLast());
+      }
+    }
+    String vm = group.atomicVm();
+    if (vm == null) {
+      return current;
+    }
+    Set<String> atomic =
+        services.vms().show(vm).snapshots().stream()
+            .filter(view -> view.asked() != null)
+            .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
+            .map(VmSnapshotView::name)
+            .collect(Collectors.toSet());
+    for (SnapshotView candidate : branches.values().iterator().next().reversed()) {
+      Map<String, SnapshotView> named = named(branches, candidate.name());
+      if (atomic.contains(candidate.name()) && named.size() == branches.size()) {
+        if (!named.equals(current)) {
+          warnings.add(
+              "snapshots of single disks after %s@%s are not replicated"
+                  .formatted(vm, candidate.name()));
+        }
+        return named;
+      }
+    }
+    warnings.add(
+        "the disks of VM '%s' have no common snapshot, so their replicas are from different times"
+            .formatted(vm));
+    return current;
+  }
+
+  private static Map<String, SnapshotView> named(
+      Map<String, List<SnapshotView>> branches, String name) {
+    Map<String, SnapshotView> named = new LinkedHashMap<>();
+    branches.forEach((disk, branch) ->
+        branch.stream()
+            .filter(view -> view.name().equals(name))
+            .forEach(view -> named.put(disk, view)));
+    return named;
+  }
+
+  private Selection take() throws IOException {
+    Set<String> names = new HashSet<>();
+    for (Resolver.Found disk : group.all()) {
+      services.snapshots().list(address(disk)).forEach(view -> names.add(view.name()));
+    }
+    Instant now = Instant.ofEpochMilli(context.now());
+    String name =
+        AutomaticNames.free(NAME.format(now.atZone(context.config().zone())), names::contains);
+    Map<String, SnapshotView> taken = new LinkedHashMap<>();
+    List<String> warnings = new ArrayList<>();
+    PendingRemark remark = PendingRemark.forReplication();
+    VarveException vmFailure = null;
+    String vm = group.atomicVm();
+    if (vm != null) {
+      try {
+        VmSnapshotOutcome outcome =
+            services.vmSnapshotter().take(vm, name, VmSnapshotSpec.PLAIN, Set.of(), remark);
+        outcome.disks().forEach(view -> taken.put(view.disk(), view));
+        warnings.addAll(outcome.troubles());
+      } catch (VarveException e) {
+        // Disks that nothing writes to are consistent without the VM's help.
+        if (!isAtRest()) {
+          throw e;
+        }
+        vmFailure = e;
+        warnings.add("the disks were snapshotted at rest, without the VM: " + e.reason());
+      }
+    }
+    for (Resolver.Found disk : group.disks()) {
+      // Also a disk that the VM only reads, which its snapshot leaves out.
+      taken.computeIfAbsent(
+          disk.address(),
+          _ ->
+              services
+                  .diskSnapshotter()
+                  .take(address(disk), name, SnapshotKindChoice.AUTO, remark));
+    }
+    if (vmFailure != null && !isUnchanged()) {
+      throw vmFailure;
+    }
+    return new Selection(taken, true, warnings, null);
+  }
+
+  private boolean isAtRest() throws IOException {
+    for (Resolver.Found disk : group.disks()) {
+      if (ImageUse.of(services.disks().path(address(disk))).written()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /// Deletes the group's temporary snapshots that are no replica's base. A snapshot of a VM stays
+  /// on all of its disks while any of them needs it.
+  ///
+  /// @return the merge jobs
+  List<UUID> deleteUnneeded() throws IOException {
+    Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
+    Set<String> needed = new HashSet<>();
+    for (Resolver.Found disk : group.all()) {
+      List<SnapshotView> views = book.temporary(disk, services.snapshots().list(address(disk)));
+      Set<UUID> bases =
+          book.all(disk.site()).stream()
+              .map(ReplicationRow::base)
+              .filter(Objects::nonNull)
+              .collect(Collectors.toSet());
+      for (SnapshotView view : views) {
+        if (bases.contains(view.id())
+            || !view.clones().isEmpty()
+            || context.read(tx -> tx.hold(view.id())).isPresent()) {
+          needed.add(view.name());
+        }
+      }
+      temporary.put(disk, views);
+    }
+    List<UUID> jobs = new ArrayList<>();
+    for (List<SnapshotView> views : temporary.values()) {
+      List<DiskAddress> unneeded =
+          views.stream()
+              .filter(view -> !needed.contains(view.name()))
+              .map(SourceHistory::address)
+              .toList();
+      if (!unneeded.isEmpty()) {
+        jobs.addAll(services.snapshots().delete(unneeded).jobs());
+      }
+    }
+    return jobs;
+  }
+}

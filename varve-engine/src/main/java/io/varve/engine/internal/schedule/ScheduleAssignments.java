@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.VarveException;
+import io.varve.engine.Vms;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.lifecycle.ScheduleRow;
+import io.varve.engine.internal.lifecycle.ScheduleRule;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.VmCatalog;
+import io.varve.engine.internal.vm.VmRegistry;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleSubject.Kind;
+import io.varve.engine.model.VmView;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Assigns each disk its schedule: its own, else its VM's, else its pool's. A schedule that cannot
+/// be read is a problem, and its disks do not fall to the next one.
+///
+/// It always covers all pools, because the disks of a VM may be in several.
+final class ScheduleAssignments {
+  /// Something that keeps a schedule from running.
+  ///
+  /// @param pools the names of the pools that it affects; empty if that is not known
+  record Problem(String subject, String text, String cure, Set<String> pools) {}
+
+  private final Context context;
+
+  private final List<PoolSite> sites = new ArrayList<>();
+  private final List<ScheduleTarget> units = new ArrayList<>();
+  private final List<Schedule> schedules = new ArrayList<>();
+  private final List<Problem> problems = new ArrayList<>();
+  private final Map<String, Resolver.Found> unassigned = new LinkedHashMap<>();
+  private final Set<String> readable = new HashSet<>();
+
+  /// Null values stand for schedules that cannot be parsed.
+  private final Map<ScheduleSubject, @Nullable Schedule> bySubject = new HashMap<>();
+
+  private final Map<String, Keep> withoutDisks = new HashMap<>();
+  private boolean vmsReadable = true;
+
+  private ScheduleAssignments(Context context) {
+    this.context = context;
+  }
+
+  static ScheduleAssignments resolve(Context context, VmRegistry registry, Vms vms) {
+    ScheduleAssignments all = new ScheduleAssignments(context);
+    context.respondingPools().stream().map(PoolSite::new).forEach(all::readPool);
+    all.readVms(registry.catalog());
+    if (!all.bySubject.isEmpty()) {
+      all.assignVms(vms);
+    }
+    all.assign(null, List.copyOf(all.unassigned.keySet()));
+    return all;
+  }
+
+  /// The pools that could be read.
+  List<PoolSite> sites() {
+    return sites;
+  }
+
+  List<ScheduleTarget> all() {
+    return units;
+  }
+
+  List<Schedule> schedules() {
+    return schedules;
+  }
+
+  List<Problem> problems() {
+    return problems;
+  }
+
+  /// The retention rules of VMs whose disks are not known, by VM.
+  Map<String, Keep> withoutDisks() {
+    return withoutDisks;
+  }
+
+  /// True if the VM has a schedule, or if that cannot be determined.
+  boolean mayHaveSchedule(String vm) {
+    return !vmsReadable || bySubject.containsKey(new ScheduleSubject(Kind.VM, vm));
+  }
+
+  private void readPool(PoolSite site) {
+    String pool = site.row().name();
+    try {
+      site.requirePresent();
+      UUID id = site.row().id();
+      Map<UUID, String> rules = new HashMap<>();
+      context
+          .read(tx -> ScheduleRow.ROWS.in(tx, id).list())
+          .forEach(row -> rules.put(row.subject(), row.rule()));
+      for (DiskRow disk : context.read(tx -> tx.disksOfPool(id))) {
+        Resolver.Found found = new Resolver.Found(site, disk);
+        unassigned.put(found.address(), found);
+        add(rules.get(disk.id()), new ScheduleSubject(Kind.DISK, found.address()), Set.of(pool));
+      }
+      add(rules.get(id), new ScheduleSubject(Kind.POOL, pool), Set.of(pool));
+      sites.add(site);
+      readable.add(pool);
+    } catch (IOException | VarveException e) {
+      failed(pool, e, Set.of(pool));
+    }
+  }
+
+  private void readVms(VmCatalog catalog) {
+    try {
+      catalog
+          .schedules((vm, e) -> {
+            vmsReadable = false;
+            failed("VM " + vm, e, Set.of());
+          })
+          .forEach((vm, rule) -> add(rule, new ScheduleSubject(Kind.VM, vm), Set.of()));
+    } catch (IOException | VarveException e) {
+      vmsReadable = false;
+      failed("VM schedules", e, Set.of());
+    }
+  }
+
+  private void add(@Nullable String rule, ScheduleSubject subject, Set<String> pools) {
+    if (rule == null) {
+      return;
+    }
+
+    try {
+      Schedule schedule = ScheduleRule.parse(rule, subject);
+      bySubject.put(subject, schedule);
+      schedules.add(schedule);
+    } catch (IllegalArgumentException e) {
+      bySubject.put(subject, null);
+      problems.add(
+          new Problem(
+              subject.toString(),
+              "its schedule cannot be read: " + e.getMessage(),
+              "Set it again: varve schedule set %s --keep 24h,7d,4w"
+                  .formatted(SubjectResolver.argument(subject)),
+              pools));
+    }
+  }
+
+  private void assignVms(Vms vms) {
+    List<VmView> views = new ArrayList<>();
+    try {
+      views.addAll(vms.list());
+    } catch (VarveException e) {
+      failed("VMs", e, Set.of());
+    }
+    // Of two VMs that share a disk, the one with a schedule gets it.
+    views.sort(Comparator.comparing(vm -> !mayHaveSchedule(vm.name())));
+    views.forEach(this::assignVm);
+    bySubject.forEach((subject, schedule) -> {
+      if (subject.kind() == Kind.VM) {
+        VmView vm =
+            views.stream()
+                .filter(each -> each.name().equals(subject.name()))
+                .findAny()
+                .orElse(null);
+        if (vm == null || ScheduleTarget.disksOf(vm).isEmpty()) {
+          disksUnknown(subject.name(), vm, schedule);
+        }
+      }
+    });
+  }
+
+  private void assignVm(VmView vm) {
+    List<String> disks = ScheduleTarget.disksOf(vm);
+    Schedule own = bySubject.get(new ScheduleSubject(Kind.VM, vm.name()));
+    List<String> missing = disks.stream().filter(disk -> !readable.contains(poolOf(disk))).toList();
+    if (own != null && !own.keep().isNone() && !missing.isEmpty()) {
+      problems.add(
+          new Problem(
+              "VM " + vm.name(),
+              "no snapshot: the pool of %s is not available".formatted(String.join(", ", missing)),
+              "Check the pool: varve doctor " + poolOf(missing.getFirst()),
+              Set.copyOf(disks.stream().map(ScheduleAssignments::poolOf).toList())));
+      disks.stream()
+          .filter(disk -> !bySubject.containsKey(new ScheduleSubject(Kind.DISK, disk)))
+          .forEach(unassigned::remove);
+    }
+    if (own != null && !own.keep().isNone()) {
+      vm.excluded().forEach(disk -> requireOwnSchedule(vm, disk.served(), disks));
+    }
+    assign(vm, disks);
+  }
+
+  /// A served disk cannot be in the snapshots of a VM whose other disks are files.
+  private void requireOwnSchedule(VmView vm, @Nullable String served, List<String> files) {
+    if (served != null && !bySubject.containsKey(new ScheduleSubject(Kind.DISK, served))) {
+      String attach =
+          files.stream()
+              .map(disk -> "varve attach %s --vm %s".formatted(disk, vm.name()))
+              .collect(Collectors.joining("; "));
+      problems.add(
+          new Problem(
+              "VM " + vm.name(),
+              "no snapshot of %s: it is served, and the VM's other disks are files"
+                  .formatted(served),
+              "Give it its own schedule (varve schedule set %s --keep 24h,7d,4w), or serve all disks: %s"
+                  .formatted(served, attach),
+              Set.of()));
+    }
+  }
+
+  private void assign(@Nullable VmView vm, List<String> addresses) {
+    Map<Schedule, List<Resolver.Found>> groups = new LinkedHashMap<>();
+    for (String address : addresses) {
+      Resolver.Found disk = unassigned.remove(address);
+      Schedule schedule = nearest(address, vm);
+      if (disk == null || schedule == null) {
+        continue;
+      }
+      if (vm == null) {
+        units.add(new ScheduleTarget(null, List.of(disk), schedule));
+      } else {
+        groups.computeIfAbsent(schedule, _ -> new ArrayList<>()).add(disk);
+      }
+    }
+    groups.forEach((schedule, disks) -> units.add(new ScheduleTarget(vm, disks, schedule)));
+  }
+
+  private @Nullable Schedule nearest(String disk, @Nullable VmView vm) {
+    ScheduleSubject subject = new ScheduleSubject(Kind.DISK, disk);
+    if (!bySubject.containsKey(subject) && vm != null) {
+      subject = new ScheduleSubject(Kind.VM, vm.name());
+    }
+    if (!bySubject.containsKey(subject)) {
+      subject = new ScheduleSubject(Kind.POOL, poolOf(disk));
+    }
+    return bySubject.get(subject);
+  }
+
+  private void disksUnknown(String name, @Nullable VmView vm, @Nullable Schedule schedule) {
+    if (schedule != null && schedule.keep().isNone()) {
+      return;
+    }
+    withoutDisks.put(
+        name, schedule == null ? new Keep(Integer.MAX_VALUE, 0, 0, 0, 0, 0) : schedule.keep());
+    String why =
+        vm == null
+            ? "the VM is not registered"
+            : vm.problem() == null ? "the VM has no disk in a pool" : vm.problem();
+    String cure =
+        vm == null
+            ? "Register it: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. ".formatted(name)
+            : vm.cure() == null ? "" : vm.cure() + " ";
+    problems.add(
+        new Problem(
+            "VM " + name,
+            "no snapshot: " + why,
+            cure + "To end its schedule: varve schedule remove vm:" + name,
+            Set.of()));
+  }
+
+  private void failed(String subject, Exception e, Set<String> pools) {
+    VarveException why = Problems.of(e);
+    problems.add(new Problem(subject, why.reason(), why.cure(), pools));
+  }
+
+  private static String poolOf(String disk) {
+    return disk.substring(0, disk.indexOf('/'));
+  }
+}

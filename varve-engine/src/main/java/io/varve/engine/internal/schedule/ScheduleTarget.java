@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmView;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// A single disk, or those disks of a VM that have the same schedule.
+///
+/// @param vm null for a disk that belongs to no registered VM
+record ScheduleTarget(@Nullable VmView vm, List<Resolver.Found> disks, Schedule schedule) {
+  /// True if its snapshots are taken through the VM.
+  boolean isVm() {
+    return vm != null && (is(ScheduleSubject.Kind.VM) || disks.size() > 1 || schedule.quiesce());
+  }
+
+  boolean is(ScheduleSubject.Kind kind) {
+    return schedule.subject().kind() == kind;
+  }
+
+  boolean isVirtual() {
+    return disks.stream().allMatch(disk -> disk.site().virtual());
+  }
+
+  String label() {
+    return vm != null && isVm() ? "VM " + vm.name() : disks.getFirst().address();
+  }
+
+  /// The addresses of a VM's disks that are in pools.
+  static List<String> disksOf(VmView vm) {
+    return vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().toList();
+  }
+
+  static DiskAddress address(Resolver.Found disk) {
+    return DiskAddress.parse(disk.address());
+  }
+}

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.BusyException;
+import io.varve.engine.CancelledException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Takes the snapshots that are due. Each commits with its mark and with the time of its run, so a
+/// crash leaves no snapshot without an owner, and no other run takes it again.
+final class ScheduledSnapshots {
+  private static final DateTimeFormatter NAME =
+      DateTimeFormatter.ofPattern("'auto-'yyyy-MM-dd-HHmm");
+
+  private final Context context;
+  private final EngineServices services;
+
+  private final UpkeepReporter events;
+
+  ScheduledSnapshots(Context context, EngineServices services, UpkeepReporter events) {
+    this.context = context;
+    this.services = services;
+
+    this.events = events;
+  }
+
+  /// When a disk's next snapshot is due. Null means now: none was taken yet, or the last one has a
+  /// time in the future.
+  static @Nullable Instant next(
+      ScheduleTarget unit, @Nullable Instant last, Instant now, ZoneId zone) {
+    if (last == null) {
+      return null;
+    }
+    Instant next = unit.schedule().every().next(last, zone);
+    Instant after = unit.schedule().every().next(now, zone);
+    return last.isAfter(after) ? null : next;
+  }
+
+  boolean isDue(ScheduleTarget unit, Instant now) {
+    Instant since = dueSince(unit, now);
+    return !unit.schedule().keep().isNone() && (since == null || !since.isAfter(now));
+  }
+
+  /// True if a whole period has passed without the snapshot, or if there never was one.
+  boolean isOverdue(ScheduleTarget unit, Instant now) {
+    Instant since = dueSince(unit, now);
+    return since == null
+        || !unit.schedule().every().next(since, context.config().zone()).isAfter(now);
+  }
+
+  /// The earliest [#next] of the unit's disks.
+  private @Nullable Instant dueSince(ScheduleTarget unit, Instant now) {
+    Instant earliest = Instant.MAX;
+    for (Resolver.Found disk : unit.disks()) {
+      Instant last = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
+      Instant next = next(unit, last, now, context.config().zone());
+      if (next == null) {
+        return null;
+      }
+      earliest = next.isBefore(earliest) ? next : earliest;
+    }
+    return earliest;
+  }
+
+  /// Units that get one snapshot together.
+  private record Batch(List<ScheduleTarget> units, List<Resolver.Found> disks, String name) {
+    @Nullable VmView vm() {
+      return units.size() > 1 || units.getFirst().isVm() ? units.getFirst().vm() : null;
+    }
+
+    String label() {
+      VmView vm = vm();
+      return vm == null ? disks.getFirst().address() : "VM " + vm.name();
+    }
+  }
+
+  void run(List<ScheduleTarget> units, Instant now) {
+    List<Resolver.Found> unchanged = new ArrayList<>();
+    for (Batch batch : batches(units, now)) {
+      events.attempt(
+          batch.units,
+          batch.label(),
+          "no snapshot",
+          () -> {
+            if (batch.disks.stream()
+                .allMatch(disk -> services.disks().isUnchanged(ScheduleTarget.address(disk)))) {
+              events.add(
+                  Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
+              unchanged.addAll(batch.disks);
+            } else {
+              take(batch, remark(batch, now));
+            }
+          });
+    }
+
+    unchanged.stream()
+        .collect(Collectors.groupingBy(Resolver.Found::site))
+        .forEach((site, disks) ->
+            events.attempt(
+                site, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
+  }
+
+  private void recordRun(List<Resolver.Found> disks, Instant now) {
+    context.write(tx -> {
+      for (Resolver.Found disk : disks) {
+        ScheduleRunRow.ROWS
+            .in(tx, disk.disk().pool())
+            .put(new ScheduleRunRow(disk.disk().id(), now));
+      }
+    });
+  }
+
+  /// A batch has at most one unit with the schedule of its VM.
+  private static PendingRemark remark(Batch batch, Instant now) {
+    return batch.units.stream()
+        .filter(unit -> unit.is(ScheduleSubject.Kind.VM))
+        .findFirst()
+        .map(unit ->
+            PendingRemark.scheduled(
+                now,
+                unit.schedule().subject().name(),
+                unit.disks().stream().map(disk -> disk.disk().id()).toList()))
+        .orElseGet(() -> PendingRemark.scheduled(now, "", List.of()));
+  }
+
+  /// The disks of a VM that are due get one atomic snapshot, whichever schedules they have.
+  private List<Batch> batches(List<ScheduleTarget> units, Instant now) {
+    Map<Object, List<ScheduleTarget>> groups = new LinkedHashMap<>();
+    for (ScheduleTarget unit : units) {
+      VmView vm = unit.vm();
+      boolean joins = vm != null && vm.status() != VmStatus.UNREACHABLE && unit.isVirtual();
+      groups
+          .computeIfAbsent(vm != null && joins ? vm.name() : unit, _ -> new ArrayList<>())
+          .add(unit);
+    }
+    List<Batch> batches = new ArrayList<>();
+    for (List<ScheduleTarget> group : groups.values()) {
+      List<Resolver.Found> disks = group.stream().flatMap(unit -> unit.disks().stream()).toList();
+      batches.add(new Batch(group, disks, freeName(disks, now)));
+    }
+    return batches;
+  }
+
+  private String freeName(List<Resolver.Found> disks, Instant now) {
+    return AutomaticNames.free(
+        NAME.format(now.atZone(context.config().zone())),
+        name ->
+            context.read(tx ->
+                disks.stream().anyMatch(disk -> tx.snapshot(disk.disk().id(), name).isPresent())));
+  }
+
+  private void take(Batch batch, PendingRemark remark) {
+    VmView vm = batch.vm();
+    Set<DiskAddress> excluded = new HashSet<>();
+    if (vm != null) {
+      ScheduleTarget.disksOf(vm).forEach(disk -> excluded.add(DiskAddress.parse(disk)));
+      batch.disks.forEach(disk -> excluded.remove(ScheduleTarget.address(disk)));
+    }
+    if (vm != null && (excluded.isEmpty() || batch.units.getFirst().isVirtual())) {
+      takeVm(batch, vm, excluded, remark);
+    } else {
+      for (Resolver.Found disk : batch.disks) {
+        services
+            .diskSnapshotter()
+            .take(ScheduleTarget.address(disk), batch.name, SnapshotKindChoice.AUTO, remark);
+      }
+      if (vm != null
+          && vm.status() == VmStatus.RUNNING
+          && (batch.disks.size() > 1 || wantsQuiesce(batch))) {
+        events.failed(
+            batch.label(),
+            "@%s is neither atomic nor quiesced: on external storage that needs all disks of the VM"
+                .formatted(batch.name),
+            "Give all its disks the same schedule: varve schedule list");
+      }
+    }
+    events.add(Kind.TAKEN, batch.label(), List.of(batch.name), "took @" + batch.name);
+  }
+
+  private static boolean wantsQuiesce(Batch batch) {
+    return batch.units.stream().anyMatch(unit -> unit.schedule().quiesce());
+  }
+
+  /// The longest that one of the schedules sets.
+  private static @Nullable Duration freezeTimeout(Batch batch) {
+    return batch.units.stream()
+        .map(unit -> unit.schedule().freezeTimeout())
+        .filter(Objects::nonNull)
+        .max(Duration::compareTo)
+        .orElse(null);
+  }
+
+  private void takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded, PendingRemark remark) {
+    boolean quiesce = wantsQuiesce(batch) && vm.status() == VmStatus.RUNNING;
+    VmSnapshotOutcome outcome;
+    try {
+      outcome =
+          services
+              .vmSnapshotter()
+              .take(
+                  vm.name(),
+                  batch.name,
+                  new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
+                  excluded,
+                  remark);
+    } catch (AlreadyExistsException | BusyException | CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      if (!quiesce) {
+        throw e;
+      }
+      // A crash-consistent snapshot is better than none.
+      outcome =
+          services
+              .vmSnapshotter()
+              .take(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded, remark);
+      events.failed(
+          batch.label(),
+          "@%s is only crash-consistent, the guest was not quiesced: %s"
+              .formatted(batch.name, e.reason()),
+          e.cure());
+    }
+    if (!outcome.left().isEmpty()) {
+      events.add(
+          Kind.NOTE,
+          batch.label(),
+          List.of(batch.name),
+          "not in a pool and not included: " + String.join(", ", outcome.left()));
+    }
+    outcome
+        .troubles()
+        .forEach(trouble -> events.add(Kind.NOTE, batch.label(), List.of(batch.name), trouble));
+  }
+
+  /// Recovers interrupted snapshots that carry a remark, because they decide what is due.
+  void recover(PoolSite site) {
+    for (IntentRow intent : context.read(tx -> tx.intents(site.row().id()))) {
+      Args args = Args.decode(intent.args());
+      UUID id = args.textOrNull(PendingRemark.FIELD) == null ? null : args.idOrNull("disk");
+      DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
+      if (disk != null) {
+        DiskAddress address = ScheduleTarget.address(new Resolver.Found(site, disk));
+        events.attempt(
+            address.toString(),
+            "an interrupted snapshot was not recovered",
+            () -> services.disks().finish(address));
+      }
+    }
+  }
+}

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.lifecycle.ClockJumps;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.StoredValues;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmView;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/// Deletes the snapshots that retention does not keep, and those that have expired.
+final class SnapshotPruner {
+  private static final int NAMED = 6;
+
+  private final Context context;
+  private final EngineServices services;
+
+  private final UpkeepReporter events;
+  private final boolean dryRun;
+
+  SnapshotPruner(Context context, EngineServices services, UpkeepReporter events, boolean dryRun) {
+    this.context = context;
+    this.services = services;
+
+    this.events = events;
+    this.dryRun = dryRun;
+  }
+
+  /// Applies a unit's retention. A snapshot of several disks stays on all of them while one of them
+  /// keeps it.
+  ///
+  /// @param clocks by pool id
+  void ofSchedule(
+      ScheduleTarget unit, Retention retention, Map<UUID, ClockJumps> clocks, Instant now) {
+    if (unit.schedule().keep().isNone()) {
+      return;
+    }
+    List<Keep> rules = retention.rules(unit);
+    Cadence every = unit.schedule().every();
+    Map<Resolver.Found, List<RetentionCandidate>> past = new LinkedHashMap<>();
+    Set<String> kept = new HashSet<>();
+    Set<String> postponed = new TreeSet<>();
+    Duration wait = Duration.ZERO;
+    for (Resolver.Found disk : unit.disks()) {
+      List<RetentionCandidate> all = new ArrayList<>(retention.managed(unit, disk));
+      Set<UUID> expendable = retention.expendable(all, rules, every, now);
+      all.stream()
+          .filter(each -> each.needed() || !expendable.contains(each.id()))
+          .forEach(each -> kept.add(each.name()));
+      ClockJumps clock = Objects.requireNonNull(clocks.get(disk.site().row().id()));
+      for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
+        // What the rules kept before the jump stays until the new time is trusted.
+        Set<UUID> before = retention.expendable(all, rules, every, jump.from());
+        for (RetentionCandidate each : all) {
+          if (!each.taken().isAfter(jump.from())
+              && expendable.contains(each.id())
+              && !before.contains(each.id())) {
+            postponed.add(each.name());
+            wait = wait.compareTo(jump.remaining()) < 0 ? jump.remaining() : wait;
+          }
+        }
+      }
+      all.sort(Comparator.comparing(RetentionCandidate::taken));
+      past.put(disk, all);
+    }
+    postponed.removeAll(kept);
+    postpone(
+        unit.label(),
+        List.copyOf(postponed),
+        "for another "
+            + Count.of(Math.ceilDiv(wait.toSeconds(), Duration.ofHours(1).toSeconds()), "hour"));
+    past.values()
+        .forEach(all ->
+            all.removeIf(each -> kept.contains(each.name()) || postponed.contains(each.name())));
+
+    String why = "beyond retention (" + unit.schedule().keep() + ")";
+    VmView vm = unit.vm();
+    if (vm != null
+        && unit.isVm()
+        && unit.disks().size() == ScheduleTarget.disksOf(vm).size()
+        && unit.disks().stream().noneMatch(disk -> disk.site().virtual())) {
+      deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
+    }
+    past.forEach((disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why));
+  }
+
+  private void postpone(String subject, List<String> names, String howLong) {
+    if (!names.isEmpty()) {
+      events.add(
+          Kind.NOTE,
+          subject,
+          names,
+          "the clock jumped or the host was off; keeping %s %s: %s"
+              .formatted(Count.of(names.size(), "snapshot"), howLong, named(names)));
+    }
+  }
+
+  /// Deletes through the VM the snapshots that are in all of these lists, and removes them from the
+  /// lists. A running VM may be able to delete a compute snapshot only from all its disks at once.
+  private void deleteOnAll(String vm, List<List<RetentionCandidate>> disks, Kind kind, String why) {
+    for (String name : disks.getFirst().stream().map(RetentionCandidate::name).toList()) {
+      if (disks.stream().allMatch(of -> of.stream().anyMatch(each -> each.name().equals(name)))) {
+        delete(
+            "VM " + vm,
+            List.of(name),
+            kind,
+            why,
+            () -> services.vms().delete(vm, name, null).values());
+        disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
+      }
+    }
+  }
+
+  void expired(PoolSite site, ClockJumps clock) {
+    Instant now = Objects.requireNonNull(clock.last());
+    Map<UUID, Instant> expired = new HashMap<>();
+    Set<UUID> disks = new HashSet<>();
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list())) {
+      Instant expires = row.expiry();
+      if (expires != null && !expires.isAfter(now)) {
+        expired.put(row.snapshot(), expires);
+        disks.add(row.disk());
+      } else if (expires == null && row.expires() != null) {
+        events.failed(
+            site.row().name(),
+            "snapshot %s has an invalid expiry time: %s"
+                .formatted(row.snapshot(), StoredValues.printable(row.expires())),
+            "Set it again: varve snapshot set DISK@NAME --expires TIME");
+      }
+    }
+    if (expired.isEmpty()) {
+      return;
+    }
+    Map<String, List<RetentionCandidate>> past = new LinkedHashMap<>();
+    for (DiskRow disk : context.read(tx -> tx.disksOfPool(site.row().id()))) {
+      Resolver.Found found = new Resolver.Found(site, disk);
+      List<RetentionCandidate> due = new ArrayList<>();
+      List<String> postponed = new ArrayList<>();
+      // An image is opened only if it has an expired snapshot.
+      if (site.virtual() || disks.contains(disk.id())) {
+        events.attempt(
+            found.address(),
+            "expired snapshots were not deleted",
+            () -> {
+              for (RetentionCandidate each : RetentionCandidate.of(context, services, found)) {
+                Instant expires = expired.get(each.id());
+                if (expires == null || each.needed()) {
+                  continue;
+                }
+                if (clock.doubts(expires)) {
+                  postponed.add(each.name());
+                } else {
+                  due.add(each);
+                }
+              }
+            });
+      }
+      postpone(found.address(), postponed, "for up to another day");
+      past.put(found.address(), due);
+    }
+    if (past.values().stream().allMatch(List::isEmpty)) {
+      return;
+    }
+    for (VmView vm : services.vms().list()) {
+      List<List<RetentionCandidate>> ofVm =
+          ScheduleTarget.disksOf(vm).stream()
+              .map(disk -> past.getOrDefault(disk, new ArrayList<>()))
+              .toList();
+      if (ofVm.size() < 2 || ofVm.stream().allMatch(List::isEmpty)) {
+        continue;
+      }
+      if (!events.attempt(
+          "VM " + vm.name(), "expired snapshots were not deleted", () -> spareNeeded(vm, ofVm))) {
+        ofVm.forEach(List::clear);
+      }
+      if (!site.virtual()) {
+        deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
+      }
+    }
+    past.forEach(
+        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired"));
+  }
+
+  /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
+  private void spareNeeded(VmView vm, List<List<RetentionCandidate>> due) {
+    for (String address : ScheduleTarget.disksOf(vm)) {
+      Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
+
+      for (RetentionCandidate each : RetentionCandidate.of(context, services, disk)) {
+        if (each.needed() && each.remark().expiry() != null) {
+          due.forEach(of -> of.removeIf(other -> other.name().equals(each.name())));
+        }
+      }
+    }
+  }
+
+  private void delete(DiskAddress disk, List<RetentionCandidate> past, Kind kind, String why) {
+    if (past.isEmpty()) {
+      return;
+    }
+    List<String> names = past.stream().map(RetentionCandidate::name).toList();
+    delete(
+        disk.toString(),
+        names,
+        kind,
+        why,
+        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList())));
+  }
+
+  private void delete(
+      String subject,
+      List<String> names,
+      Kind kind,
+      String why,
+      Supplier<Collection<DeleteOutcome>> work) {
+    String text =
+        "%s %s, %s: %s"
+            .formatted(
+                dryRun ? "would delete" : "deleted",
+                Count.of(names.size(), "snapshot"),
+                why,
+                named(names));
+    if (dryRun) {
+      events.add(kind, subject, names, text);
+      return;
+    }
+    events.attempt(
+        subject,
+        "old snapshots could not be deleted",
+        () -> events.deleted(kind, subject, names, text, work.get()));
+  }
+
+  private static String named(List<String> names) {
+    String some =
+        names.stream().limit(NAMED).map(name -> "@" + name).collect(Collectors.joining(", "));
+    return names.size() <= NAMED ? some : some + " and %d more".formatted(names.size() - NAMED);
+  }
+}

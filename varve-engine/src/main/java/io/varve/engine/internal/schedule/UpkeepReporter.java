@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.schedule;
+
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.UpkeepEvent.Kind;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/// Reports what upkeep does to a listener. For one thread.
+final class UpkeepReporter {
+  private final Consumer<UpkeepEvent> listener;
+
+  /// The origin of the events of the running step.
+  private List<ScheduleSubject> schedules = List.of();
+
+  private List<String> pools = List.of();
+
+  UpkeepReporter(Consumer<UpkeepEvent> listener) {
+    this.listener = listener;
+  }
+
+  private void report(
+      Kind kind,
+      String subject,
+      List<String> snapshots,
+      String text,
+      String cure,
+      long freed,
+      List<UUID> jobs) {
+    listener.accept(
+        new UpkeepEvent(kind, subject, snapshots, text, cure, freed, jobs, schedules, pools));
+  }
+
+  void add(Kind kind, String subject, List<String> snapshots, String text) {
+    report(kind, subject, snapshots, text, "", 0, List.of());
+  }
+
+  /// @param outcomes of all disks that the snapshots were of
+  void deleted(
+      Kind kind,
+      String subject,
+      List<String> snapshots,
+      String text,
+      Collection<DeleteOutcome> outcomes) {
+    long freed = outcomes.stream().mapToLong(DeleteOutcome::freedBytes).sum();
+    List<UUID> jobs = outcomes.stream().flatMap(each -> each.jobs().stream()).toList();
+    report(kind, subject, snapshots, text, "", freed, jobs);
+  }
+
+  /// A step of upkeep.
+  interface Step {
+    void run() throws IOException;
+  }
+
+  /// Runs a step and reports its failure. Returns true if it succeeded.
+  ///
+  /// @param consequence what did not happen if it fails
+  boolean attempt(String subject, String consequence, Step step) {
+    try {
+      step.run();
+      return true;
+    } catch (IOException | RuntimeException e) {
+      VarveException why = Problems.of(e);
+      if (why instanceof CancelledException) {
+        throw why;
+      }
+      failed(subject, consequence + ": " + why.reason(), why.cure());
+      return false;
+    }
+  }
+
+  /// Like [#attempt(String, String, Step)], for a step of these units' schedules.
+  boolean attempt(List<ScheduleTarget> units, String subject, String consequence, Step step) {
+    schedules = units.stream().map(unit -> unit.schedule().subject()).distinct().toList();
+    pools =
+        units.stream()
+            .flatMap(unit -> unit.disks().stream())
+            .map(disk -> disk.site().row().name())
+            .distinct()
+            .toList();
+    return attemptWithOrigin(subject, consequence, step);
+  }
+
+  /// Like [#attempt(String, String, Step)], for a step in one pool.
+  boolean attempt(PoolSite site, String consequence, Step step) {
+    pools = List.of(site.row().name());
+    return attemptWithOrigin(site.row().name(), consequence, step);
+  }
+
+  private boolean attemptWithOrigin(String subject, String consequence, Step step) {
+    try {
+      return attempt(subject, consequence, step);
+    } finally {
+      schedules = List.of();
+      pools = List.of();
+    }
+  }
+
+  void full(String subject, String text, String cure) {
+    report(Kind.FULL, subject, List.of(), text, cure, 0, List.of());
+  }
+
+  void failed(String subject, String text, String cure) {
+    report(Kind.FAILED, subject, List.of(), text, cure, 0, List.of());
+  }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.state;
+
+import io.varve.engine.vm.VmFile;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The state of a VM as a pool keeps it.
+///
+/// @param folder that holds it
+public record SavedVmState(StateRecord record, Path folder) {
+  static final String RECORD = "state";
+  static final String DEFINITION = "definition";
+  static final String MEMORY = "memory";
+
+  /// What the names of the VM's own files begin with.
+  static final String FILE = "file-";
+
+  /// The guest's memory, or null.
+  public @Nullable Path memory() {
+    Path file = folder.resolve(MEMORY);
+    return Files.isRegularFile(file) ? file : null;
+  }
+
+  /// The VM's definition or command line, or null where nobody told.
+  public @Nullable String definition() throws IOException {
+    Path file = folder.resolve(DEFINITION);
+    return Files.isRegularFile(file) ? Files.readString(file) : null;
+  }
+
+  /// Copies of the VM's own files, such as its UEFI variables, by their names.
+  public List<VmFile> files() throws IOException {
+    List<VmFile> files = new ArrayList<>();
+    for (Path file : StateFolder.files(folder)) {
+      String name = file.getFileName().toString();
+      if (name.startsWith(FILE)) {
+        files.add(new VmFile(name.substring(FILE.length()), file));
+      }
+    }
+    return files;
+  }
+
+  /// True for the state of a VM snapshot. A snapshot of one disk of a running VM has a record too,
+  /// but without a definition.
+  public boolean isOfWholeVm() {
+    return record.disks().size() > 1
+        || record.program() == null
+        || Files.isRegularFile(folder.resolve(DEFINITION));
+  }
+
+  /// True if it must survive a power failure. The record of a single disk only repeats the default.
+  boolean isPrecious() throws IOException {
+    return isOfWholeVm() || memory() != null || !files().isEmpty();
+  }
+
+  /// Bytes that its files take.
+  public long allocatedBytes() throws IOException {
+    long bytes = 0;
+    for (Path file : StateFolder.files(folder)) {
+      try (FileStorage open = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+        bytes += open.allocatedBytes();
+      }
+    }
+    return bytes;
+  }
+}
