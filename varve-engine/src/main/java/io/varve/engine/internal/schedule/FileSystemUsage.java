@@ -4,11 +4,11 @@ package io.varve.engine.internal.schedule;
 import java.io.File;
 import java.nio.file.Path;
 
-/// How full a store is, as `df` tells it.
+/// How full a file system is, as `df` computes it.
 final class FileSystemUsage {
   private FileSystemUsage() {}
 
-  /// Percentage that is used, rounded up; -1 where the file system does not tell.
+  /// The percentage in use, rounded up; -1 if it is not available.
   static int percent(Path place) {
     File file = place.toFile();
     long used = file.getTotalSpace() - file.getFreeSpace();

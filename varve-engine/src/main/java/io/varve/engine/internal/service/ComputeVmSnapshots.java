@@ -24,8 +24,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The verbs on VMs whose disks all lie on external storage: each keeps its snapshots inside its
-/// image. Called under the locks of all their families.
+/// Snapshots and reverts of VMs on external storage, whose snapshots are inside their images.
+/// Called under the locks of all their families.
 final class ComputeVmSnapshots {
   private final Parts parts;
   private final VmSnapshots snapshots;
@@ -39,7 +39,7 @@ final class ComputeVmSnapshots {
     this.former = new VmFileRestore(parts);
   }
 
-  /// True if these disks keep their snapshots inside; false if each has files of its own for them.
+  /// True if these disks use compute snapshots, false if they use storage snapshots.
   ///
   /// @throws RefusedException if the VM has disks of both kinds
   static boolean isFor(String vm, List<Resolver.Found> disks) {
@@ -134,8 +134,8 @@ final class ComputeVmSnapshots {
     return live;
   }
 
-  /// Takes a VM back to a snapshot that each disk has. One that runs goes on with the memory of
-  /// that snapshot, or starts anew where that is asked for. Returns what failed and leaves it so.
+  /// Reverts a VM to a snapshot that all its disks have. A running guest resumes from the
+  /// snapshot's memory, or is restarted on request. Returns warnings.
   List<String> revert(
       String vm, List<Resolver.Found> disks, String name, VmRevertSpec spec, VmDisks.Own own)
       throws IOException {
@@ -189,7 +189,7 @@ final class ComputeVmSnapshots {
     }
   }
 
-  /// What goes through the first disk's image while the guest stands.
+  /// How much memory is written to the first disk's image while the guest is paused.
   long memoryBytes(String vm) throws IOException {
     try (Runner runner = parts.runners().connect(vm)) {
       return runner.vm().inside().memoryBytes();

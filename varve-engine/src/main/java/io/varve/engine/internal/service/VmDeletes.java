@@ -35,7 +35,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Deletes VMs, and states of VMs: on each disk what `disk delete` and `snapshot delete` do there.
+/// Deletes VMs and VM snapshots, by applying `disk delete` or `snapshot delete` to each disk.
 final class VmDeletes {
   private final Parts parts;
   private final VmDisks disks;
@@ -94,8 +94,8 @@ final class VmDeletes {
             });
   }
 
-  /// Has a running VM do it where that can only delete a snapshot from all images together. Nothing
-  /// was done where the answer is empty.
+  /// Lets a running VM delete the snapshot if it can only do so for all images together. An empty
+  /// result means that nothing was done.
   private Map<DiskAddress, DeleteOutcome> deleteAtOnce(
       String vm, Map<DiskAddress, Resolver.Found> disks, String snapshot) throws IOException {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
@@ -154,8 +154,8 @@ final class VmDeletes {
     }
   }
 
-  /// Disk by disk, then the definition and what Varve made beside the disks, then the note: a run
-  /// that was cut short is made again.
+  /// Deletes the disks, then the definition and the files that Varve created, and the VM's record
+  /// last, so that an interrupted delete can be repeated.
   Map<DiskAddress, DeleteOutcome> delete(String vm, VmDeleteSpec spec) throws IOException {
     if (spec.grace() != null) {
       Graces.requirePossible(spec.grace());
@@ -190,7 +190,7 @@ final class VmDeletes {
     return outcomes;
   }
 
-  /// @param now false only looks whether it can be
+  /// @param now false to only check that it is possible
   private void undefine(String vm, boolean now) throws IOException {
     try (Runner runner = parts.runners().connectGuest(vm)) {
       StoredVm stored = runner.vm().stored();

@@ -41,8 +41,8 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The disks of a VM that lie in pools: asked of the VM, or as it had them last where it is off and
-/// nothing else tells.
+/// Finds the disks of a VM that are in pools. It asks the VM, and uses the recorded disks if the VM
+/// is off and has no stored definition.
 final class VmDisks {
   private final Parts parts;
   private final OwnFiles files;
@@ -109,10 +109,10 @@ final class VmDisks {
     this.guests = new ServedGuests(parts);
   }
 
-  /// Deals with verbs that were cut short: until then a VM may have a layer open that no disk is
-  /// known to have. Before the VM is connected to, because that may have to be asked too.
+  /// Recovers interrupted operations, which may have left the VM on a layer that is not yet a disk.
+  /// Call it before connecting to the VM, because recovery may connect too.
   ///
-  /// @param vm that a verb is about to change, null for a look at VMs
+  /// @param vm the VM that is about to be changed; null to only report interrupted operations
   void settle(@Nullable String vm) throws IOException {
     List<PoolRow> pools = parts.context().respondingPools();
     Set<UUID> open = vm == null || !hasIntents(pools) ? Set.of() : layers(vm);
@@ -145,15 +145,15 @@ final class VmDisks {
     return layers;
   }
 
-  /// True if a file lies among the layers of a pool.
+  /// True if a file is in the layer folder of a pool.
   boolean isLayer(Path file) {
     return parts.context().read(CatalogTx::pools).stream()
         .map(PoolSite::new)
         .anyMatch(site -> site.virtual() && file.startsWith(site.folder()));
   }
 
-  /// Finishes the verbs on a VM that is about to be forgotten: recovery reaches it by name, to give
-  /// it its disks back or to thaw its guest.
+  /// Recovers the operations on a VM before it is removed, because recovery needs its connection to
+  /// return its disks or thaw its guest.
   ///
   /// @throws BusyException if one cannot be finished now
   void requireFinished(String vm) throws IOException {
@@ -179,10 +179,10 @@ final class VmDisks {
                 .anyMatch(row -> vm.equals(Args.decode(row.args()).textOrNull("vm"))));
   }
 
-  /// For a caller that only looks: the VM gets no order. While a verb that was cut short waits for
-  /// one, the VM has other files open than its disks, so that those count which it had before.
+  /// Like [#of], without changing anything. During an interrupted operation the VM has other files
+  /// open than its disks, so the recorded disks are returned.
   ///
-  /// @throws RefusedException if no disk of it lies in a pool
+  /// @throws RefusedException if it has no disk in a pool
   Own look(String vm) throws IOException {
     settle(null);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
@@ -198,16 +198,16 @@ final class VmDisks {
     }
   }
 
-  /// For a verb, before which those that were cut short on the VM are finished.
+  /// The VM's disks, after its interrupted operations have been recovered.
   ///
-  /// @throws RefusedException if no disk of it lies in a pool
+  /// @throws RefusedException if it has no disk in a pool
   Own of(String vm) throws IOException {
     settle(vm);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
     return Call.asOneLook(() -> now(entry));
   }
 
-  /// A VM that has its disks from the server is reached by that from now on.
+  /// If the VM has its disks from the server, changes its address to go through the server.
   void followToServer(String vm) throws IOException {
     List<ServedDisk> served;
     try (Runner runner = parts.runners().connect(vm)) {
@@ -216,7 +216,7 @@ final class VmDisks {
         return;
       }
     } catch (VmException _) {
-      // The view tells why it cannot be reached.
+      // The VM's view reports why it is unreachable.
       return;
     }
     guests.throughServer(parts.runners().registry().require(vm), served);
@@ -302,8 +302,8 @@ final class VmDisks {
                 + " serve:SOCKET#POOL/DISK.");
   }
 
-  /// A layer of a pool that no disk is known to write to is one that a cut verb has left: without
-  /// it the VM would be snapshotted in part.
+  /// Refuses a pool layer that is not the active layer of a disk. Ignoring it would snapshot only a
+  /// part of the VM.
   void requireOutside(String vm, VmDisk disk) {
     PoolRow pool = poolAround(disk);
     if (pool != null) {
@@ -318,7 +318,7 @@ final class VmDisks {
     }
   }
 
-  /// The pool in whose folder of layers the file lies, or null.
+  /// The pool whose layer folder contains the file, or null.
   private @Nullable PoolRow poolAround(VmDisk disk) {
     for (PoolRow pool : parts.context().read(CatalogTx::pools)) {
       PoolSite site = new PoolSite(pool);
@@ -329,7 +329,7 @@ final class VmDisks {
     return null;
   }
 
-  /// True for the file of a deleted disk that can come back.
+  /// True for the file of a deleted disk that can be undeleted.
   boolean isDeleted(VmDisk disk) throws IOException {
     return poolAround(disk) != null
         && LayerFiles.identity(disk.file())
@@ -337,7 +337,7 @@ final class VmDisks {
             .isPresent();
   }
 
-  /// The disks that a VM had when it was last asked, as far as they are still there.
+  /// The recorded disks of a VM that still exist.
   List<Resolver.Found> recordedDisks(VmRegistry.Entry vm) {
     List<Resolver.Found> disks = new ArrayList<>();
     for (RecordedDisk disk : vm.recordedDisks()) {

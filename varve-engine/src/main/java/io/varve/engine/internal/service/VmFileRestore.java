@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// The files that a VM had beside its disks in a state, and has otherwise now.
+/// Compares a VM's UEFI variables and TPM state with those of a snapshot.
 final class VmFileRestore {
   private final Parts parts;
 
@@ -52,8 +52,8 @@ final class VmFileRestore {
     }
   }
 
-  /// What the VM had in the state and has not now, by its place. A place whose folder is gone is
-  /// left out: the VM does not start with it in any case.
+  /// The saved files that differ from the current ones, by destination. A path whose folder is gone
+  /// is skipped, because the VM cannot use it.
   static Map<Path, Path> changed(List<VmFile> places, SavedVmState state) throws IOException {
     Map<Path, Path> changed = new HashMap<>();
     for (VmFile kept : state.files()) {
@@ -85,7 +85,7 @@ final class VmFileRestore {
         .toList();
   }
 
-  /// Where the VM has its files now; where it had them, if nothing tells of a VM that is off.
+  /// The current paths of the VM's files, or the recorded ones if it has no stored definition.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
     try (Runner runner = parts.runners().connectGuest(vm)) {
       return runner.vm().files();

@@ -18,10 +18,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Makes a VM known, under one name alone: a verb on it under another would count as one on another
-/// VM.
+/// Registers a VM, and refuses a second name for it: operations under two names would not find each
+/// other's journal entries.
 final class VmRegistration {
-  /// A QEMU that was just started has its monitor after that time.
+  /// How long a QEMU that has just started may take to open its monitor.
   private static final Duration START = Duration.ofSeconds(2);
 
   private static final Duration STEP = Duration.ofMillis(50);
@@ -45,7 +45,7 @@ final class VmRegistration {
     }
   }
 
-  /// What it writes to while it runs; none where it does not answer.
+  /// The writable disks of a running VM; none if it does not answer.
   private List<VmDisk> disks(VmRegistry.Entry vm) throws IOException {
     for (long left = START.dividedBy(STEP); ; left--) {
       try (Runner runner = parts.runners().open(vm)) {

@@ -30,7 +30,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Takes a VM back to a state: its disks, its own files, and its memory where that was kept.
+/// Reverts a VM: its disks, its other files and, if it was saved, its memory.
 final class VmRevert {
   private final Parts parts;
   private final VmSnapshots snapshots;
@@ -50,7 +50,7 @@ final class VmRevert {
 
   /// Reverts the disks, under the locks of their families.
   ///
-  /// @param runs the guest is started anew
+  /// @param runs the guest is restarted
   /// @return warnings about what was not reverted or saved
   List<String> revert(
       String vm, List<Resolver.Found> disks, String snapshot, VmRevertSpec spec, boolean runs)
@@ -112,7 +112,7 @@ final class VmRevert {
     }
   }
 
-  /// Lets a VM go on from the memory of the snapshot that its disks stand on.
+  /// Resumes a VM from the memory of the snapshot that its disks are at.
   void goOn(String vm, List<Resolver.Found> disks) throws IOException {
     String snapshot = null;
     VmSnapshots.Coverage coverage = null;
@@ -167,7 +167,7 @@ final class VmRevert {
     }
   }
 
-  /// The snapshot that a disk stands on, if nothing was written since; else null.
+  /// The snapshot that backs a disk; null if the disk has changed since.
   private @Nullable String unchangedSince(Resolver.Found disk) throws IOException {
     LayerRow active = Layers.active(parts.context(), disk.disk());
     UUID parent = active.parent();

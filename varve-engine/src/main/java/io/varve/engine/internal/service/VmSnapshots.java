@@ -37,7 +37,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The snapshots of VMs: those of their disks, seen together.
+/// Groups the snapshots of a VM's disks into VM snapshots.
 final class VmSnapshots {
   private final Parts parts;
   private final VmStates states;
@@ -272,7 +272,7 @@ final class VmSnapshots {
         named.name, created, reached, reached, memory, List.of(), null, null, null, false);
   }
 
-  /// @param inside how much memory lies in the image of a disk
+  /// @param inside the size of the memory that is stored in a disk's image
   private static VmSnapshotView view(
       SavedVmState state, String name, @Nullable String problem, long inside) throws IOException {
     StateRecord record = state.record();
@@ -296,13 +296,13 @@ final class VmSnapshots {
     }
   }
 
-  /// What is kept beside the disks of a snapshot that all of them have.
+  /// The saved state of a snapshot that all disks have.
   Optional<SavedVmState> state(List<Resolver.Found> disks, String name) throws IOException {
     return Optional.ofNullable(coverage(disks, named(disks), byMember(), name))
         .map(Coverage::state);
   }
 
-  /// What is noted of the snapshot of one disk.
+  /// The VM snapshot that a disk's snapshot belongs to.
   Optional<VmSnapshotView> of(UUID snapshot) throws IOException {
     Optional<SavedVmState> state = states.of(snapshot);
     if (state.isEmpty()) {

@@ -43,7 +43,7 @@ final class VmStateCapture {
     return new Draft(runner.name(), disks, snapshot, runner.vm(), asked);
   }
 
-  /// Null where nothing tells of the VM, as of one of plain QEMU that is off.
+  /// Null for a VM that is off and has no stored definition.
   private @Nullable Runner reach(String vm) throws IOException {
     Runner runner = null;
     try {
@@ -114,11 +114,11 @@ final class VmStateCapture {
     }
   }
 
-  /// Keeps what a VM that is off has now, for snapshots that its disks are about to get: whole, and
-  /// without its name until they have them.
+  /// Saves and seals the state of a VM for the snapshots that a revert is about to keep. The revert
+  /// completes it.
   ///
-  /// @param noted what the verb is about to do to each disk
-  /// @param files that it has, if nothing tells of it
+  /// @param noted the journal entry of each disk
+  /// @param files the VM's other files, used if it has no stored definition
   void beforeRevert(
       UUID id, String vm, List<Resolver.Found> disks, List<Args> noted, List<VmFile> files)
       throws IOException {
@@ -127,7 +127,7 @@ final class VmStateCapture {
       Args first = noted.getFirst();
       List<UUID> snapshots = noted.stream().map(each -> each.id("snapshot")).toList();
       long when = first.number("when");
-      // The server reverts disks at rest beneath a guest that stands.
+      // The server reverts disks at rest beneath a paused guest.
       boolean off = known == null || known.state() == VmState.OFF;
       Consistency reached = off ? Consistency.OFF : Consistency.CRASH;
       StateRecord record =
@@ -165,7 +165,7 @@ final class VmStateCapture {
         StateFolder.of(parts.context(), first.site()), record, known, true, file(first));
   }
 
-  /// What the disk wrote to before it had the snapshot; the definition may name it still.
+  /// The disk's active layer before the snapshot, which the definition names.
   private Path file(Resolver.Found disk) {
     return disk.site().virtual()
         ? disk.site().file(PoolSite.fileName(disk.disk().activeLayer()))

@@ -21,7 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Makes views of VMs. One that cannot be reached has a view all the same.
+/// Builds the views of VMs, including unreachable ones.
 final class VmViews {
   private final Parts parts;
   private final VmDisks disks;

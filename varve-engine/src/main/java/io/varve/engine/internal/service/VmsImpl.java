@@ -54,7 +54,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// The verbs on VMs.
+/// Implements [Vms].
 final class VmsImpl implements Vms {
   private final Parts parts;
   private final VmDisks disks;
@@ -393,7 +393,7 @@ final class VmsImpl implements Vms {
     }
   }
 
-  /// What has to be true of the disks, under their locks.
+  /// A precondition that is checked under the disks' locks.
   private interface Condition {
     void require(List<Resolver.Found> disks) throws IOException;
   }
@@ -415,10 +415,10 @@ final class VmsImpl implements Vms {
             });
   }
 
-  /// Takes disks back that the server has taken away from a guest, which waits for them.
+  /// Reverts disks that the server has withdrawn from a waiting guest.
   void revertTaken(String name, List<DiskAddress> taken, String snapshot, VmRevertSpec spec)
       throws IOException {
-    // The guest may have changed its files until it stood.
+    // The guest may have changed its files before it was paused.
     Condition same = found -> back.requireSameFiles(name, found, snapshot);
     revert(name, new VmDisks.Own(VmState.OFF, taken, List.of()), snapshot, spec, same);
   }

@@ -12,15 +12,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The state of a VM as a pool keeps it.
+/// The saved state of a VM snapshot: its record and its folder.
 ///
-/// @param folder that holds it
+/// @param folder contains its files
 public record SavedVmState(StateRecord record, Path folder) {
   static final String RECORD = "state";
   static final String DEFINITION = "definition";
   static final String MEMORY = "memory";
 
-  /// What the names of the VM's own files begin with.
+  /// The prefix of the copies of the VM's other files.
   static final String FILE = "file-";
 
   /// The guest's memory, or null.
@@ -29,7 +29,7 @@ public record SavedVmState(StateRecord record, Path folder) {
     return Files.isRegularFile(file) ? file : null;
   }
 
-  /// The VM's definition or command line, or null where nobody told.
+  /// The VM's definition or command line; null if it was not available.
   public @Nullable String definition() throws IOException {
     Path file = folder.resolve(DEFINITION);
     return Files.isRegularFile(file) ? Files.readString(file) : null;
@@ -60,7 +60,7 @@ public record SavedVmState(StateRecord record, Path folder) {
     return isOfWholeVm() || memory() != null || !files().isEmpty();
   }
 
-  /// Bytes that its files take.
+  /// The disk space that its files use.
   public long allocatedBytes() throws IOException {
     long bytes = 0;
     for (Path file : StateFolder.files(folder)) {

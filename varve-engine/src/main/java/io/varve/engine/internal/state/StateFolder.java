@@ -30,11 +30,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The folder `states` of a pool, or of the home for VMs whose disks lie on external storage: there
-/// the place belongs to others. A state in the making is called `<id>.new` and loses the ending
-/// once it is whole; before that its memory and files are not believed.
+/// The folder `states` of a pool, or of the home for VMs on external storage. An unfinished state
+/// is named `<id>.new`; its memory and files are not trusted until it is sealed.
 ///
-/// **Threads.** Any; one state is changed under the locks of its disks' families.
+/// Thread-safe. A state is changed under the locks of its disks' families.
 ///
 /// @param like the folder whose owner it gets
 /// @param site the pool of the first disk
@@ -42,12 +41,11 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   public static final String NAME = "states";
   private static final int MOST_COPIES = 5;
 
-  /// Records of whole states by their folders, as the last look at each place found them. They
-  /// never change, and a server whose disks have thousands of snapshots looks at them with every
-  /// verb.
+  /// Caches the records of complete states, which never change. A server would otherwise read
+  /// thousands of them for each operation.
   private static final Map<Path, Map<Path, StateRecord>> KNOWN = new ConcurrentHashMap<>();
 
-  /// Where the states of VMs are whose first disk lies there.
+  /// The folder for VMs whose first disk is in this pool.
   public static StateFolder of(Context context, PoolSite site) {
     Path home = context.config().home();
     return site.virtual()
@@ -67,10 +65,9 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     return root.resolve(id.toString());
   }
 
-  /// Makes the folder of a state that is about to be taken. Its memory holds what the guest had in
-  /// its own, so nobody else may read it.
+  /// Creates the folder of a new state. Only its owner can read it, because it holds guest memory.
   ///
-  /// @param layer of a disk of the VM: the program that runs the VM writes here as its owner
+  /// @param layer a layer of the VM, whose owner gets the folder so that QEMU can write there
   public void begin(StateRecord state, @Nullable String definition, Path layer) throws IOException {
     if (!Files.isDirectory(root)) {
       Files.createDirectories(root);
@@ -86,13 +83,12 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// Where the memory of a state in the making goes.
+  /// The path for the memory of an unfinished state.
   public Path memory(UUID id) {
     return unfinished(id).resolve(SavedVmState.MEMORY);
   }
 
-  /// Copies a file of the VM into a state in the making. A copy during which the VM wrote to the
-  /// file is made again.
+  /// Copies a file of the VM into an unfinished state, and retries if the VM wrote to it meanwhile.
   public void add(UUID id, VmFile file) throws IOException {
     Path copy = unfinished(id).resolve(SavedVmState.FILE + file.name());
     for (int i = 0; ; i++) {
@@ -125,8 +121,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// Gives a sealed state its name, once it is certain that its disks get their snapshots: from
-  /// here on it counts.
+  /// Publishes a sealed state. Call it once its snapshots are certain to commit.
   public void complete(UUID id) throws IOException {
     Path folder = unfinished(id);
     SavedVmState state = read(folder);
@@ -139,8 +134,8 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// Completes a state whose maker died after the disks had switched. Where it was not sealed, its
-  /// memory and files may be parts, and go.
+  /// Like [#complete], but seals the state first if necessary. The memory and files of an unsealed
+  /// state may be partial, and are deleted.
   public void completeAfterCrash(UUID id) throws IOException {
     SavedVmState state = read(unfinished(id));
     if (state != null && !state.record().sealed()) {
@@ -161,7 +156,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// Deletes a state, whole or in the making. Does nothing if there is none.
+  /// Deletes a complete or unfinished state, if it exists.
   public void discard(UUID id) throws IOException {
     for (Path folder : List.of(unfinished(id), whole(id))) {
       if (Files.isDirectory(folder)) {
@@ -179,7 +174,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     }
   }
 
-  /// All states that are whole, the oldest first. What cannot be read is left out.
+  /// The complete states, oldest first, except the [#unreadable] ones.
   public List<SavedVmState> all() throws IOException {
     Map<Path, StateRecord> before = KNOWN.getOrDefault(root, Map.of());
     Map<Path, StateRecord> now = new HashMap<>();
@@ -198,7 +193,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     return sorted(now.entrySet().stream().map(e -> new SavedVmState(e.getValue(), e.getKey())));
   }
 
-  /// Bytes that the store spends on all states, whole or in the making.
+  /// The disk space of all states, including unfinished ones.
   public long allocatedBytes() throws IOException {
     long bytes = 0;
     for (SavedVmState state : all()) {

@@ -11,14 +11,14 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The file `state` of a VM's state.
+/// The file `state` in the folder of a saved VM state.
 ///
-/// @param vm its name then
-/// @param name of the snapshot on each disk then
-/// @param reached what the guest finds in it; null while it is being taken
-/// @param program what ran the VM, with its version; null if it was off and nothing told
+/// @param vm the VM's name at the time
+/// @param name the snapshot's name at the time
+/// @param reached the consistency that was achieved; null until the state is sealed
+/// @param program the hypervisor and its version; null if unknown
 /// @param disks in the VM's order
-/// @param files of the VM that are kept, with the places that they had
+/// @param files the VM's other files that were saved, with their original paths
 public record StateRecord(
     UUID id,
     String vm,
@@ -32,9 +32,9 @@ public record StateRecord(
   private static final String VERSION_KEY = "varve-vm-state";
   private static final long VERSION = 1;
 
-  /// A disk as it is in the state. Identifiers, since all names can change.
+  /// One disk of the state, by ids because names can change.
   ///
-  /// @param device how the VM named it; empty if nobody told
+  /// @param device its device name in the VM; empty if unknown
   public record Member(UUID pool, UUID disk, UUID snapshot, String device) {}
 
   public StateRecord {
@@ -60,7 +60,7 @@ public record StateRecord(
     return new StateRecord(id, vm, name, taken, asked, reached, program, bound, files);
   }
 
-  /// True if all that is to be kept has been written.
+  /// True if all content has been written.
   boolean sealed() {
     return reached != null;
   }
@@ -87,7 +87,7 @@ public record StateRecord(
     return args.encode();
   }
 
-  /// Null where a later Varve wrote it, or it is damaged.
+  /// Null if the text is damaged or of a later version.
   static @Nullable StateRecord decode(String text) {
     try {
       Args args = Args.decode(text);

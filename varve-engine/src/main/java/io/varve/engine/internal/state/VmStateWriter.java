@@ -12,12 +12,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What is kept of a VM beside the snapshots of its disks, while those are taken. Order: [#begin],
-/// the disks switch, [#seal], [#complete], the snapshots get their names.
+/// Writes the state of a VM during its snapshot. The order is [#begin], switch the disks, [#seal],
+/// [#complete], commit the snapshots.
 ///
-/// Once the disks have switched nothing here fails: what could not be kept is told.
+/// After the switch no method throws; [#troubles] lists what could not be saved.
 public final class VmStateWriter {
-  /// Tells which files a VM has beside its disks.
+  /// Lists the files that a VM has besides its disks.
   @FunctionalInterface
   public interface OwnFiles {
     List<VmFile> all() throws IOException;
@@ -32,13 +32,13 @@ public final class VmStateWriter {
     this.record = record;
   }
 
-  /// @param vm null if it is off and nobody tells of it
+  /// @param vm null if it is off and has no stored definition
   /// @param whole true for a snapshot of the whole VM, false for one of some disks
   /// @param layer of a disk of the VM
   public static VmStateWriter begin(
       StateFolder folder, StateRecord record, @Nullable RunningVm vm, boolean whole, Path layer)
       throws IOException {
-    // Nothing is added to the notes on some disks, and they reach what is asked.
+    // The record of single disks has no further content, so it is sealed at once.
     boolean known = !whole && record.asked() == Consistency.CRASH;
     StateRecord first = known ? record.sealed(Consistency.CRASH, List.of()) : record;
     folder.begin(first, vm == null || !whole ? null : definition(vm, record), layer);
@@ -57,12 +57,12 @@ public final class VmStateWriter {
     }
   }
 
-  /// Where the VM's memory goes.
+  /// The path for the guest's memory.
   public Path memory() {
     return folder.memory(record.id());
   }
 
-  /// Adds what the VM has beside its disks, and notes what was reached.
+  /// Saves the VM's other files and records the consistency.
   public void seal(Consistency reached, OwnFiles files) {
     if (record.sealed()) {
       return;
@@ -95,7 +95,7 @@ public final class VmStateWriter {
     }
   }
 
-  /// What a guest finds after a VM has switched.
+  /// The consistency that a switch has achieved.
   public static Consistency reached(SwitchOutcome outcome) {
     if (outcome.memory()) {
       return Consistency.MEMORY;
@@ -103,12 +103,12 @@ public final class VmStateWriter {
     return outcome.frozen() > 0 ? Consistency.QUIESCED : Consistency.CRASH;
   }
 
-  /// What failed here, a sentence each.
+  /// What could not be saved, a sentence each.
   public List<String> troubles() {
     return troubles;
   }
 
-  /// The outcome, with what failed here.
+  /// Adds [#troubles] to an outcome.
   public SwitchOutcome with(SwitchOutcome outcome) {
     return outcome.and(troubles);
   }

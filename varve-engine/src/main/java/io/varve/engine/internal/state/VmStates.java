@@ -19,11 +19,11 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// The states of VMs in all pools. A state lies in the pool of its VM's first disk.
+/// The saved VM states of all pools. Each is stored in the pool of its VM's first disk.
 ///
-/// **Threads.** Any.
+/// Thread-safe.
 public final class VmStates {
-  /// After that time no program is still at work on a state that it has begun.
+  /// An unfinished state of this age is abandoned.
   private static final Duration LONGEST = Duration.ofDays(1);
 
   private final Context context;
@@ -63,9 +63,9 @@ public final class VmStates {
     return all().stream().filter(state -> snapshots(state).contains(snapshot)).findFirst();
   }
 
-  /// Deletes what is of no use any more, under the lock of a family whose snapshots went: the notes
-  /// on a state go with its last snapshot, memory and files with the first. A deleted snapshot that
-  /// can come back is still there.
+  /// Deletes unusable states after snapshots of a locked family were deleted. Memory and files go
+  /// with a state's first snapshot, and its record with the last. A snapshot that can be undeleted
+  /// still counts.
   public void sweep(UUID family) throws IOException {
     for (StateFolder folder : folders()) {
       for (SavedVmState state : folder.unfinished()) {
@@ -83,7 +83,7 @@ public final class VmStates {
     }
   }
 
-  /// Those that the disks of these states have, by one look at each disk.
+  /// The ids of all snapshots of these states' disks.
   private Set<UUID> snapshots(List<SavedVmState> of) {
     Set<UUID> disks = new HashSet<>();
     of.forEach(state -> state.record().disks().forEach(member -> disks.add(member.disk())));
@@ -98,8 +98,7 @@ public final class VmStates {
     return of.record().disks().stream().map(StateRecord.Member::snapshot).toList();
   }
 
-  /// Its maker holds the locks of all disks, one of which the caller holds. Disks that this catalog
-  /// does not know may be another's.
+  /// Its writer would hold the lock that the caller has. Unknown disks may belong to another home.
   private boolean isAbandoned(SavedVmState state, UUID family) {
     List<UUID> families =
         state.record().disks().stream()
@@ -111,7 +110,7 @@ public final class VmStates {
         : families.contains(family);
   }
 
-  /// Deals with a state whose maker died after its last disk.
+  /// Completes or discards an abandoned state.
   private void settle(StateFolder folder, SavedVmState state) throws IOException {
     if (state.record().sealed() && left(state) == state.record().disks().size()) {
       folder.complete(state.record().id());
@@ -129,7 +128,7 @@ public final class VmStates {
     }
   }
 
-  /// How many of its snapshots are there, or can come back.
+  /// How many of its snapshots exist or can be undeleted.
   private int left(SavedVmState state) throws IOException {
     int left = 0;
     for (StateRecord.Member member : state.record().disks()) {
@@ -140,8 +139,8 @@ public final class VmStates {
     return left;
   }
 
-  /// A pool that is not known here may be known elsewhere; a snapshot may have become another
-  /// disk's, or be in the making.
+  /// An unknown pool may be known to another home. A snapshot may also have moved to another disk,
+  /// or still be in the journal.
   private static boolean isThere(CatalogTx tx, StateRecord.Member member) {
     UUID snapshot = member.snapshot();
     return tx.pool(member.pool()).isEmpty()
