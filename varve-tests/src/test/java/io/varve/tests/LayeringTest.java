@@ -176,6 +176,17 @@ class LayeringTest {
   }
 
   @Test
+  void openDisksKnowNoProtocol() {
+    check(
+        noClasses()
+            .that()
+            .resideInAPackage("io.varve.server.disk..")
+            .should()
+            .dependOnClassesThat(
+                resideInAnyPackage("io.varve.nbd..", "io.varve.server.frontend..")));
+  }
+
+  @Test
   void aStorageKnowsNoFormat() {
     check(
         noClasses()

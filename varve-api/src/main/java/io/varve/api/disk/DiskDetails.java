@@ -4,6 +4,7 @@ package io.varve.api.disk;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.varve.api.Doc;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("A disk and its space.")
@@ -12,4 +13,6 @@ public record DiskDetails(
     @Doc("Its space; null if that is unknown or was not requested.") @Nullable Account account,
     @Doc("Present in a single disk that has more layers than its pool's limit.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable String depthWarning) {}
+        @Nullable String depthWarning,
+    @Doc("Present in a single disk.") @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable List<DiskAttachment> attachments) {}

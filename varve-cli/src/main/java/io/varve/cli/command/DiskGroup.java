@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.disk.CreateDisk;
 import io.varve.api.disk.Disk;
+import io.varve.api.disk.DiskAttachment;
 import io.varve.api.disk.DiskDetails;
 import io.varve.api.disk.DiskList;
 import io.varve.api.disk.DiskOperations;
@@ -265,10 +266,22 @@ final class DiskGroup {
       }
       facts.row("active layer", SpaceText.line(session, disk.space()));
       SpaceText.facts(session, facts, details.account());
+      if (details.attachments() != null) {
+        details.attachments().forEach(each -> facts.row("attachment", describe(each)));
+      }
       if (disk.problem() != null) {
         facts.row("problem", disk.problem());
       }
       return facts;
+    }
+
+    private static String describe(DiskAttachment attachment) {
+      return "%s on host %s%s%s"
+          .formatted(
+              Enums.word(attachment.state()).replace('-', ' '),
+              attachment.host(),
+              attachment.vm() == null ? "" : ", VM " + attachment.vm(),
+              attachment.writesLost() ? "; acknowledged writes were lost" : "");
     }
   }
 

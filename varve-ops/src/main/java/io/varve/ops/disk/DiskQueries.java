@@ -3,6 +3,7 @@ package io.varve.ops.disk;
 
 import io.varve.api.disk.DeletedDisk;
 import io.varve.api.disk.DeletedDiskList;
+import io.varve.api.disk.DiskAttachment;
 import io.varve.api.disk.DiskDetails;
 import io.varve.api.disk.DiskList;
 import io.varve.api.disk.DiskPath;
@@ -15,6 +16,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.serve.Attachment;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.NameFilter;
@@ -44,8 +48,8 @@ public final class DiskQueries {
     }
     List<DiskDetails> disks =
         page.items().stream()
-            .map(
-                disk -> new DiskDetails(DiskResults.disk(disk), accounts.get(disk.address()), null))
+            .map(disk ->
+                new DiskDetails(DiskResults.disk(disk), accounts.get(disk.address()), null, null))
             .toList();
     Stream<Path> folders =
         page.items().stream()
@@ -92,7 +96,26 @@ public final class DiskQueries {
     return new DiskDetails(
         DiskResults.disk(disk),
         Accounts.of(context, DiskResults.address(disk)),
-        ChainDepth.aboveLimit(context.varve(), disk));
+        ChainDepth.aboveLimit(context.varve(), disk),
+        attachments(Attachments.of(context.varve()), DiskResults.address(disk)));
+  }
+
+  private static List<DiskAttachment> attachments(Attachments attachments, DiskAddress disk) {
+    return attachments.list(disk).stream()
+        .map(row ->
+            new DiskAttachment(
+                DiskAttachment.State.valueOf(row.state().name()),
+                row.owner().hostName(),
+                row.epoch(),
+                row.protocol(),
+                attachments.vmOf(disk),
+                row.clients().stream()
+                    .filter(ClientProcess::isKnown)
+                    .map(ClientProcess::pid)
+                    .sorted()
+                    .toList(),
+                row.content() == Attachment.Content.WRITES_LOST))
+        .toList();
   }
 
   static DiskPath path(DiskRequest request, OperationContext context) {

@@ -8,6 +8,7 @@ import io.varve.api.Operation;
 import io.varve.api.Response;
 import io.varve.api.Secret;
 import io.varve.api.audit.EventFeed;
+import io.varve.api.export.AttachedDisk;
 import io.varve.ops.Caller;
 import io.varve.ops.dispatch.Authorization;
 import io.varve.ops.dispatch.Dispatcher;
@@ -139,6 +140,10 @@ final class OperationEndpoint {
       HttpExchange exchange, Login login, Operation<?, ?> operation, Response<?> response)
       throws IOException {
     switch (response.result()) {
+      case AttachedDisk export -> {
+        exchange.setHeader("Location", ApiProtocol.BASE_PATH + "/exports/" + export.disk());
+        Replies.result(exchange, operation.status(), response);
+      }
       case EventFeed feed -> EventStreams.follow(exchange, feed, login);
       case Download download -> {
         Replies.warn(exchange, response.warnings());
