@@ -7,6 +7,7 @@ import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.JournaledVerb;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.FlattenCut;
 import io.varve.engine.internal.merge.FlattenJob;
@@ -18,7 +19,6 @@ import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.merge.RemoveLayer;
 import io.varve.engine.internal.merge.RetireLayer;
-import io.varve.engine.internal.merge.ServedMerge;
 import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
@@ -190,8 +190,8 @@ public record Parts(
             new Compaction(context, queue, reclaim),
             new StayingLayers(context, queue),
             jobs);
-    ServedMerge served =
-        new ServedMerge(
+    ActiveLayerSwitch served =
+        new ActiveLayerSwitch(
             context,
             verbs,
             runners,

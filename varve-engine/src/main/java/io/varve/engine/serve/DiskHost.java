@@ -11,8 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// What an engine offers to the program that serves its disks. Any thread; throws
-/// [io.varve.engine.VarveException].
+/// What the engine offers to a server. Thread-safe; throws [io.varve.engine.VarveException].
 public interface DiskHost {
   /// The name of the socket for clients, beside that of the API.
   String NBD_SOCKET = "nbd.sock";
@@ -39,7 +38,7 @@ public interface DiskHost {
   /// @param key the id of the disk, and `@` and the name for a snapshot
   record Known(DiskAddress address, String key, UUID pool) {}
 
-  /// The files that disks write to, as their pools have them noted. No file is looked at.
+  /// The disks' active layers according to the metadata. No file is read.
   List<Path> files(List<DiskAddress> disks);
 
   /// Who opens a disk for writing.
@@ -103,10 +102,9 @@ public interface DiskHost {
   /// begun. A pool without jobs is left out.
   Map<String, Long> backlog();
 
-  /// Notes in the home folder where the server is reached, so that verbs of other programs with
-  /// this home find it. Null takes the note away.
+  /// Records the address of this home's server, for commands that change its exports.
   ///
-  /// @param address as [io.varve.engine.vm.VmLink] takes it
+  /// @param address `serve:SOCKET`, or null to delete the record
   void announce(@Nullable String address);
 
   /// Where the server of this home was last announced, or null.

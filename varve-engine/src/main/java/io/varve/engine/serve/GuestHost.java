@@ -6,8 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the program that serves disks needs to put another content beneath a guest: the guest, and
-/// a revert of disks that it has taken away from that. Any thread; throws
+/// What a server needs to revert the disks of a running guest. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface GuestHost {
   /// Of an engine that [Varve#open] made.

@@ -14,12 +14,11 @@ import org.jspecify.annotations.Nullable;
 /// **Threads.** One at a time.
 
 public interface DiskWriter extends AutoCloseable {
-  /// Its disks with a file on this host, in the VM's own order; those without a medium are left
-  /// out.
+  /// Its disks that are files on this host, in its own order. Drives without a medium are omitted.
   List<VmDisk> disks() throws VmException;
 
-  /// How many layers a disk of it may have. QEMU nests its calls as deep as the chain, and version
-  /// 10 ends with a full stack at some 900.
+  /// The maximum depth of a chain. QEMU recurses through the chain, and version 10 overflows its
+  /// stack at about 900 layers.
   default int mostLayers() {
     return 800;
   }
@@ -36,35 +35,34 @@ public interface DiskWriter extends AutoCloseable {
     return 0;
   }
 
-  /// True if [#switchTo] makes the old layers durable after the switch, while the guest goes on.
-  /// Else the caller flushes them before, so that the guest need not wait for that.
+  /// True if [#switchTo] flushes the old layers after the switch, while the guest runs. Otherwise
+  /// the caller flushes them beforehand, to shorten the pause.
   default boolean flushesBehind() {
     return false;
   }
 
-  /// Makes the VM write into new layers from now on: all at one instant, or none. Each file is an
-  /// empty overlay on the file that the disk has now, complete and durable; it stays byte for byte
-  /// as it is. Where memory is asked for, it is of the same instant.
+  /// Switches disks to new layers atomically. Each file is an empty, durable overlay on the disk's
+  /// current file, and is not rewritten. Memory, if requested, is saved at the same instant.
   ///
-  /// The guest's file systems are thawed when this returns, however it ends.
+  /// The guest's file systems are thawed when this returns or throws.
   SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException;
 
-  /// Makes the VM open the chain beneath a disk again, so that it lets go of files that were
-  /// deleted. Returns false, having changed nothing, where only the VM's next start does that.
+  /// Reloads a disk's backing chain, which closes deleted files. Returns false, with no effect, if
+  /// that needs a restart of the VM.
   ///
-  /// @param base the newest layer's base as its header names it now, null if it has none
+  /// @param base the backing file that the active layer's header names now, or null
   boolean lookAgain(VmDisk disk, @Nullable String base) throws VmException;
 
-  /// Lets go of layers that were made for [#switchTo] and are not in use, after a verb that was cut
-  /// short. Thaws the guest where that verb had frozen it, and lets a VM go on that it had stopped.
+  /// Cleans up after an interrupted [#switchTo]: closes the unused layers, thaws the guest and
+  /// resumes it.
   ///
-  /// After a switch with memory this comes first, without layers, and then the look at the image
-  /// locks: a VM whose memory was just saved has none until it goes on.
+  /// After a switch with memory, call this without layers before inspecting the image locks: QEMU
+  /// holds none between saving memory and resuming.
   ///
-  /// @param thaw the verb was to freeze the guest
+  /// @param thaw the operation was going to freeze the guest
   void recover(List<NewLayer> unused, boolean thaw) throws VmException;
 
-  /// The program with its version, such as `QEMU 10.0.2`.
+  /// Its name and version, such as `QEMU 10.0.2`.
   String program() throws VmException;
 
   /// Closes the connection; the writer keeps running. Idempotent.

@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 /// Failures and threads are as in [DiskWriter].
 
 public interface GuestControl {
-  /// What the VM does now.
+  /// Whether the guest is running, paused or off.
   VmState state() throws VmException;
 
-  /// Its disks that come from a server of ours, which [DiskWriter#disks] lacks.
+  /// The disks that it gets over NBD from a unix socket. [DiskWriter#disks] omits them.
   default List<ServedDisk> served() throws VmException {
     return List.of();
   }
@@ -27,30 +27,30 @@ public interface GuestControl {
     return false;
   }
 
-  /// Stops its processors. All that the guest has written is flushed then.
+  /// Stops its processors, and flushes its disks.
   default void pause() throws VmException {
     throw notReached();
   }
 
-  /// Starts the guest anew, as its reset button does. A VM that is paused stays so.
+  /// Resets the guest, like its reset button. A paused VM stays paused.
   default void reset() throws VmException {
     throw notReached();
   }
 
-  /// Lets the processors go on.
+  /// Starts its processors again.
   default void resume() throws VmException {
     throw notReached();
   }
 
-  /// Makes sure that the guest runs, that its agent answers, and that nothing is frozen yet.
+  /// Checks that the guest is running, that its agent answers and that nothing is frozen yet.
   /// [Freeze#end] must follow.
   default Freeze freeze() throws VmException {
     throw notReached();
   }
 
-  /// Thaws the guest's file systems, and waits some seconds at most.
+  /// Thaws the guest's file systems, waiting a few seconds at most.
   ///
-  /// @return true if none is frozen now; false if the order is to be repeated
+  /// @return false if some may still be frozen, and the call must be repeated
   default boolean thaw() throws VmException {
     throw notReached();
   }
@@ -59,19 +59,18 @@ public interface GuestControl {
     return new VmException("the guest of this VM cannot be reached", "Shut the VM down.");
   }
 
-  /// Gives a disk from the server to the guest that runs. Does nothing where the guest has it from
-  /// there already. It is the device that [RunningVm#stored] has for it, if there is one.
+  /// Hot-plugs a served disk, as the device that [RunningVm#stored] defines for it, if any. Does
+  /// nothing if the guest already has it.
   ///
-  /// @return what the VM calls the device
-  /// @throws VmException if the guest does not get it, with the reason
+  /// @return the VM's name for the device
   default String plug(GivenDisk disk) throws VmException {
     throw new VmException(
         "this kind of VM gets its disks when it starts", "Start it with what varve attach prints.");
   }
 
-  /// Asks the guest to let go of such a disk, and waits for that.
+  /// Asks the guest to release a served disk, and waits for that.
   ///
-  /// @return what the VM called the device; null if the guest does not have it from the server
+  /// @return the VM's name for the device; null if it does not have the disk
   /// @throws VmException if the guest keeps it
   default @Nullable String unplug(GivenDisk disk) throws VmException {
     return null;

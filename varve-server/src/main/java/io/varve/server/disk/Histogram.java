@@ -3,13 +3,13 @@ package io.varve.server.disk;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/// Counts durations by class. Any thread.
+/// Counts durations in buckets. Thread-safe.
 public final class Histogram {
   private final long[] bounds;
   private final LongAdder[] counts;
   private final LongAdder sum = new LongAdder();
 
-  /// @param bounds upper bounds of the classes, ascending; one more class has no bound
+  /// @param bounds upper bounds of the buckets, ascending; one more bucket has no bound
   Histogram(long[] bounds) {
     this.bounds = bounds;
     this.counts = new LongAdder[bounds.length + 1];
@@ -27,12 +27,12 @@ public final class Histogram {
     sum.add(nanos);
   }
 
-  /// Number of classes, that without a bound included.
+  /// The number of buckets, including the unbounded one.
   public int classes() {
     return counts.length;
   }
 
-  /// In nanoseconds; `Long.MAX_VALUE` for the last class.
+  /// In nanoseconds; `Long.MAX_VALUE` for the last bucket.
   public long bound(int at) {
     return at < bounds.length ? bounds[at] : Long.MAX_VALUE;
   }
@@ -41,7 +41,7 @@ public final class Histogram {
     return counts[at].sum();
   }
 
-  /// Of all durations, nanoseconds.
+  /// The sum of all durations, in nanoseconds.
   public long sum() {
     return sum.sum();
   }

@@ -46,7 +46,7 @@ import java.util.concurrent.CancellationException;
 ///    and verbs on other layers go on beside this.
 /// 3. Under the lock: [MergeCommit].
 ///
-/// Where Varve's own server writes to that node, [ServedMerge] comes first.
+/// Where Varve's own server writes to that node, [ActiveLayerSwitch] comes first.
 ///
 /// How far step 2 is, is in the row of the job; what is moved twice after a crash does no harm.
 public final class MergeJob implements JobKind {
@@ -59,7 +59,7 @@ public final class MergeJob implements JobKind {
   private final MergeCommit commit;
   private final Reaper reaper;
   private final OpenSessions sessions;
-  private final ServedMerge served;
+  private final ActiveLayerSwitch served;
 
   /// Whether data beneath the merged layers was copied, which [ReclaimJob] has to know.
   static final String FROM_BENEATH = "from-beneath";
@@ -69,7 +69,7 @@ public final class MergeJob implements JobKind {
       MergeCommit commit,
       Reaper reaper,
       OpenSessions sessions,
-      ServedMerge served) {
+      ActiveLayerSwitch served) {
     this.context = context;
     this.commit = commit;
     this.reaper = reaper;

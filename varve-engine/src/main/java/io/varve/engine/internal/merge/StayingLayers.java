@@ -32,7 +32,7 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/// The retired layer that a merge leaves beneath a client of the server ([ServedMerge]).
+/// The retired layer that a merge leaves beneath a client of the server ([ActiveLayerSwitch]).
 ///
 /// A job for that layer would freeze the next one, and so on for ever. So the job that leaves it
 /// notes it in its row, and [MergeQueue] queues none. The note goes when a merge needs no new

@@ -35,7 +35,7 @@ final class DiskHostImpl implements DiskHost {
 
   private final Parts parts;
   private final GivenDisks given;
-  private final ServedJobs jobs;
+  private final WriterJobs jobs;
   private final JobBacklog backlog;
   private final AttachmentStore store;
   private final Attachments attachments;
@@ -46,7 +46,7 @@ final class DiskHostImpl implements DiskHost {
         new AttachmentStore(parts.context(), parts.runners().writers().rows(), parts.resolver());
     this.attachments = new AttachmentsImpl(parts, store);
     this.given = new GivenDisks(parts);
-    this.jobs = new ServedJobs(parts.context(), parts.jobs(), parts.staying());
+    this.jobs = new WriterJobs(parts.context(), parts.jobs(), parts.staying());
     this.backlog = new JobBacklog(parts.context());
   }
 
@@ -72,7 +72,7 @@ final class DiskHostImpl implements DiskHost {
       return null;
     }
     return Problems.guard(() ->
-            parts.context().read(tx -> tx.disk(id).flatMap(disk -> ServedJobs.known(tx, disk))))
+            parts.context().read(tx -> tx.disk(id).flatMap(disk -> WriterJobs.known(tx, disk))))
         .orElse(null);
   }
 

@@ -141,7 +141,7 @@ public final class Runners {
     try {
       return new Runner(entry.name(), connector.connect(entry.address()));
     } catch (VmGoneException e) {
-      // Varve's own server is in no book.
+      // A server is not a registered VM.
       throw entry.name().equals(entry.address()) ? e : e.known(entry.name());
     } catch (VmException e) {
       Call.isSilent(entry.address(), e);
@@ -292,7 +292,7 @@ public final class Runners {
   /// The disk of a VM that is this file.
   public static Optional<VmDisk> disk(Runner runner, Path file) throws IOException {
     FileKey key = FileKey.of(file);
-    // Varve's own server may have thousands of disks, and knows them by the same paths.
+    // A server may have thousands of disks, and uses the same paths as this engine.
     List<VmDisk> disks = runner.vm().disks();
     Optional<VmDisk> named = disk(disks.stream().filter(disk -> disk.file().equals(file)), key);
     return named.isPresent() ? named : disk(disks.stream(), key);

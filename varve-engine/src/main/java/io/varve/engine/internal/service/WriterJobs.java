@@ -31,11 +31,11 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Runs the jobs of the families that the server has disks of. While no job waits, a call only
-/// looks at the books, however many disks are open.
-final class ServedJobs {
-  /// A run writes to the books also where no job can go on. So without a change there is one a
-  /// minute.
+/// Runs the jobs of the families whose disks a writer in this process uses. If no job is waiting, a
+/// call only reads the metadata log, however many disks are open.
+final class WriterJobs {
+  /// A run writes to the metadata log even if no job can proceed, so it is repeated only once a
+  /// minute unless something changes.
   private static final long TRY_AGAIN = 60_000;
 
   /// Jobs of a family, and all that decides whether they can go on.
@@ -62,7 +62,7 @@ final class ServedJobs {
 
   private volatile @Nullable UUID atWork;
 
-  ServedJobs(Context context, JobRunner jobs, StayingLayers staying) {
+  WriterJobs(Context context, JobRunner jobs, StayingLayers staying) {
     this.context = context;
     this.jobs = jobs;
     this.staying = staying;

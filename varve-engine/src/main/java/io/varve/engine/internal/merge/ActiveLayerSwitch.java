@@ -29,13 +29,12 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Prepares a merge with the layer that Varve's own server writes to.
+/// Prepares a merge with the active layer of a writer that
+/// [io.varve.engine.vm.DiskWriter#switchesForMerges].
 ///
-/// The job takes a snapshot and deletes it at once. The client goes on in a new layer, and the job
-/// merges frozen layers alone. So it touches no file in which the server has noted a write.
-///
-/// The merged layer stays beneath the new one: see [StayingLayers].
-public final class ServedMerge {
+/// The job takes a snapshot and deletes it at once. The writer continues in a new layer, and the
+/// job merges only frozen layers. The merged layer stays beneath the new one: see [StayingLayers].
+public final class ActiveLayerSwitch {
   /// Takes an automatic snapshot of a disk that the server has open, under the family's lock.
   @FunctionalInterface
   public interface LiveSnapshot {
@@ -48,7 +47,7 @@ public final class ServedMerge {
   private final Reaper reaper;
   private final LiveSnapshot snapshot;
 
-  public ServedMerge(
+  public ActiveLayerSwitch(
       Context context, Verbs verbs, Runners runners, Reaper reaper, LiveSnapshot snapshot) {
     this.context = context;
     this.verbs = verbs;
