@@ -62,7 +62,24 @@ public final class Rescan {
     if (known.isPresent() && !known.get().path().equals(real.toString())) {
       requireMoved(known.get(), real);
     }
-    return run(new PoolSite(parts.context().read(tx -> adopt(tx, file, real.toString()))));
+    PoolSite site = new PoolSite(parts.context().read(tx -> adopt(tx, file, real.toString())));
+    VarveException refusal = parts.context().rows().hostRefusal(site);
+    if (refusal == null || known.isPresent()) {
+      return run(site);
+    }
+    parts
+        .context()
+        .warn("the pool was added without a scan, and this host can only read it", refusal);
+    UUID pool = site.row().id();
+    return parts
+        .context()
+        .read(tx ->
+            new RescanReport(
+                site.row().name(),
+                tx.disksOfPool(pool).size(),
+                tx.countSnapshots(pool),
+                tx.layersOfPool(pool).size(),
+                List.of()));
   }
 
   /// What an external pool has stands in a catalog alone, and is found by the pool's name.

@@ -98,6 +98,19 @@ public final class MetadataLogs implements Rows {
         logs.migration().require(log);
       }
     }
+    VarveException refusal = hostRefusal(site);
+    if (refusal != null) {
+      throw refusal;
+    }
+  }
+
+  @Override
+  public @Nullable VarveException hostRefusal(PoolSite site) {
+    if (!site.virtual()) {
+      return null;
+    }
+    PoolLog log = logs.of(site.row());
+    return log.hosts().refusal(log.read(null).state().tables());
   }
 
   @Override

@@ -63,6 +63,7 @@ final class PoolLog {
   private final PoolLocks locks;
   private final LogCache cache;
   private final BoundedIo io;
+  private final HostAdmission hosts;
   private final AtomicReference<@Nullable Timed> latest = new AtomicReference<>();
 
   /// Queues this engine's writers, which would otherwise poll the file lock against each other.
@@ -85,6 +86,7 @@ final class PoolLog {
     this.locks = locks;
     this.cache = new LogCache(config.home(), site.row());
     this.io = new BoundedIo(site);
+    this.hosts = new HostAdmission(site, config.home());
     this.acknowledged = cache.lastCommit();
   }
 
@@ -94,6 +96,10 @@ final class PoolLog {
 
   Path path() {
     return path;
+  }
+
+  HostAdmission hosts() {
+    return hosts;
   }
 
   LogCache cache() {
@@ -343,6 +349,9 @@ final class PoolLog {
       tables.pools.load(site.row().withVersion(1));
     }
     boolean current = !site.virtual() || PoolFile.read(site.root()).isCurrent();
+    if (current) {
+      hosts.record(tables);
+    }
     write(fence, tables, current ? LogFormat.CURRENT : LogFormat.LEGACY, number);
   }
 

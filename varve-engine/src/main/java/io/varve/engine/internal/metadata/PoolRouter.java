@@ -102,8 +102,8 @@ final class PoolRouter {
     return transaction.isCatalog(rows);
   }
 
-  boolean awaitsMigration(UUID pool) {
-    return transaction.awaitsMigration(require(pool));
+  boolean isReadOnly(UUID pool) {
+    return transaction.isReadOnly(require(pool));
   }
 
   Tables readFeatureRows(UUID pool) {

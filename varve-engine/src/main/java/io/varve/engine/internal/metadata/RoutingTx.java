@@ -43,23 +43,23 @@ final class RoutingTx implements CatalogTx, RawRows {
 
   @Override
   public Optional<RawRow> rawRow(UUID pool, String kind, String key) {
-    return pools.readFeatureRows(pool).raw.find(new Tables.RawKey(kind, key));
+    return pools.readFeatureRows(pool).rawRow(pool, kind, key);
   }
 
   @Override
   public List<RawRow> rawRows(UUID pool, String kind) {
-    return pools.readFeatureRows(pool).rawByKind.get(kind, Comparator.comparing(RawRow::key));
+    return pools.readFeatureRows(pool).rawRows(pool, kind);
   }
 
   @Override
   public void putRawRow(UUID pool, RawRow row) {
-    pools.changeFeatureRows(pool).raw.put(row);
+    pools.changeFeatureRows(pool).putRawRow(pool, row);
   }
 
   @Override
   public boolean deleteRawRow(UUID pool, String kind, String key) {
     return rawRow(pool, kind, key).isPresent()
-        && pools.changeFeatureRows(pool).raw.remove(new Tables.RawKey(kind, key));
+        && pools.changeFeatureRows(pool).deleteRawRow(pool, kind, key);
   }
 
   @Override
@@ -417,7 +417,7 @@ final class RoutingTx implements CatalogTx, RawRows {
   public void addDiskIo(UUID disk, DiskIo more) {
     try {
       disk(disk)
-          .filter(row -> !pools.awaitsMigration(row.pool()))
+          .filter(row -> !pools.isReadOnly(row.pool()))
           .ifPresent(row -> pools.change(row.pool()).addDiskIo(disk, more));
     } catch (UncheckedIOException e) {
       // A read-only pool counts nothing.

@@ -15,6 +15,7 @@ import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.row.RawRow;
+import io.varve.engine.internal.row.RawRows;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.SnapshotKind;
 import java.util.Comparator;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A transaction changes a [#fork], and rolls back by discarding it. Tables that have been forked
 /// or shared with other threads never change again.
-public final class Tables implements CatalogTx {
+public final class Tables implements CatalogTx, RawRows {
   /// A disk's I/O counters.
   record IoRow(UUID disk, DiskIo io) {}
 
@@ -159,6 +160,26 @@ public final class Tables implements CatalogTx {
 
   boolean hasFamily(UUID family) {
     return layersByFamily.first(family).isPresent() || disksByFamily.first(family).isPresent();
+  }
+
+  @Override
+  public Optional<RawRow> rawRow(UUID pool, String kind, String key) {
+    return raw.find(new RawKey(kind, key));
+  }
+
+  @Override
+  public List<RawRow> rawRows(UUID pool, String kind) {
+    return rawByKind.get(kind, Comparator.comparing(RawRow::key));
+  }
+
+  @Override
+  public void putRawRow(UUID pool, RawRow row) {
+    raw.put(row);
+  }
+
+  @Override
+  public boolean deleteRawRow(UUID pool, String kind, String key) {
+    return raw.remove(new RawKey(kind, key));
   }
 
   @Override

@@ -123,6 +123,7 @@ final class Transaction {
         access.changed = null;
         try {
           LogState base = Objects.requireNonNull(access.reading).state();
+          access.log.hosts().admit(base.tables(), changed);
           LogState next = Objects.requireNonNull(access.writer).commit(base, changed);
           access.reading = new PoolLog.Reading(next, null);
         } catch (IOException e) {
@@ -171,11 +172,13 @@ final class Transaction {
     return rows == catalog;
   }
 
-  boolean awaitsMigration(PoolRow pool) {
+  /// True if the pool awaits its migration, or another host has it on an unsafe mount.
+  boolean isReadOnly(PoolRow pool) {
     Access access = access(pool);
     PoolLog.Reading reading = reading(access);
     return reading.unavailable() == null
-        && !logs.migration().permitsChanges(access.log, reading.state());
+        && (!logs.migration().permitsChanges(access.log, reading.state())
+            || access.log.hosts().refusal(reading.state().tables()) != null);
   }
 
   boolean expectsChanges() {

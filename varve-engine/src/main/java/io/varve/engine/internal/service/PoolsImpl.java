@@ -20,6 +20,7 @@ import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.Reaper;
+import io.varve.engine.internal.metadata.HostRow;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -193,7 +194,8 @@ final class PoolsImpl implements Pools {
     return change(
         pool,
         (tx, row) -> {
-          if (!tx.removeMember(new MemberRow(row.id(), name, role))) {
+          boolean recorded = role == MemberRow.Role.HOST && HostRow.forget(tx, row.id(), name);
+          if (!tx.removeMember(new MemberRow(row.id(), name, role)) && !recorded) {
             throw new NotFoundException(
                 ProblemCode.INVALID_REQUEST,
                 "pool '"

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.metadata;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.host.MountHazard;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.image.words.ShellWord;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Keeps a virtual pool to one host while any host's mount of it is unsafe.
+///
+/// Every commit records its host and that host's [MountHazard]. A host may change the pool if no
+/// other host is recorded, or if all mounts are safe. Thread-safe.
+final class HostAdmission {
+  /// A server notices a remount after this time.
+  private static final Duration RECHECK = Duration.ofSeconds(10);
+
+  private record Probe(LocalHost host, HostRow row, long nanos) {}
+
+  private final PoolSite site;
+  private final Path home;
+  private volatile @Nullable Probe probe;
+
+  HostAdmission(PoolSite site, Path home) {
+    this.site = site;
+    this.home = home;
+  }
+
+  /// Why this host must not change the pool, or null.
+  @Nullable RefusedException refusal(Tables tables) {
+    if (!site.virtual()) {
+      return null;
+    }
+    Probe own = probe();
+    for (HostRow other : hosts(tables)) {
+      HostRow unsafe = own.row.hazard() != null ? own.row : other;
+      MountHazard hazard = unsafe.hazard();
+      if (hazard != null && !own.host.is(other.id(), other.bootId())) {
+        String pool = site.row().name();
+        return new RefusedException(
+            ProblemCode.NOT_ALLOWED_HERE,
+            "pool '%s' is also used by host %s, and cannot be shared: its mount on %s %s"
+                .formatted(pool, other.name(), unsafe.name(), hazard.reason()),
+            ("%s Do that on every host, and then make any change from %s, which records it. If it"
+                    + " no longer uses the pool: varve pool remove-host %s %s.")
+                .formatted(hazard.fix(), other.name(), pool, ShellWord.of(other.name())));
+      }
+    }
+    return null;
+  }
+
+  /// Records this host in a transaction that is about to commit.
+  ///
+  /// @throws RefusedException if this host must not change the pool. Forgetting a host is allowed,
+  ///   because that is the way out
+  void admit(Tables before, Tables changed) {
+    RefusedException refusal = refusal(changed);
+    if (refusal == null) {
+      record(changed);
+    } else if (hosts(changed).size() >= hosts(before).size()) {
+      throw refusal;
+    }
+  }
+
+  /// Replaces this host's row, also if it was recorded under an earlier name.
+  void record(Tables tables) {
+    if (site.virtual()) {
+      Probe own = probe();
+      RowTable<HostRow> rows = table(tables);
+      rows.list().stream()
+          .filter(row -> own.host.is(row.id(), row.bootId()) && !row.id().equals(own.row.id()))
+          .forEach(row -> rows.delete(row.id()));
+      rows.put(own.row);
+    }
+  }
+
+  private List<HostRow> hosts(Tables tables) {
+    return table(tables).list();
+  }
+
+  private RowTable<HostRow> table(Tables tables) {
+    return HostRow.ROWS.in(tables, site.row().id());
+  }
+
+  private Probe probe() {
+    Probe known = probe;
+    long now = System.nanoTime();
+    if (known == null || now - known.nanos > RECHECK.toNanos()) {
+      known =
+          Problems.guard(() -> {
+            LocalHost host = LocalHost.of(home);
+            MountHazard hazard = MountHazard.of(site.root());
+            return new Probe(host, new HostRow(host.id(), host.name(), host.bootId(), hazard), now);
+          });
+      probe = known;
+    }
+    return known;
+  }
+}
