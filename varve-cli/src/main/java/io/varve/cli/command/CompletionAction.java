@@ -76,12 +76,18 @@ final class CompletionAction extends Action {
     }
   }
 
-  /// Prints what the script cannot read itself: pool paths, and the contents of external storage.
+  /// Prints the pools and the contents of external storage. Reading the virtual pools also updates
+  /// their cached names in the home.
   private static void names(Session session) {
     List<String> lines = new ArrayList<>();
     for (PoolView pool : session.varve().pools().list()) {
       boolean virtual = pool.kind() == PoolKind.VIRTUAL;
-      add(lines, "pool", pool.name(), virtual ? pool.path().toString() : "");
+      add(
+          lines,
+          "pool",
+          pool.name(),
+          virtual ? pool.path().toString() : "",
+          virtual ? pool.id().toString() : "");
       // An unreachable pool offers no names; `pool list` reports its problem.
       if (virtual || pool.problem() != null) {
         continue;

@@ -9,21 +9,35 @@ _varve_home() {
   else echo "${XDG_STATE_HOME:-$HOME/.local/state}/varve"; fi
 }
 
-# _varve_names KIND START: pools, disks, snapshots or jobs that begin with START. Reads the metadata
-# log of each pool directly. The list of pools comes from varve, and is cached until the catalog
-# changes.
+# _varve_outdated HOME CACHE: succeeds if the catalog or a pool has changed since its names were cached.
+# A pool that hangs counts as unchanged.
+_varve_outdated() {
+  local what name folder id names
+  if [ ! -e "$2" ] || [ "$1/catalog.db" -nt "$2" ] || [ "$1/catalog.db-wal" -nt "$2" ]; then return 0; fi
+  while IFS=$(printf "\t") read -r what name folder id; do
+    [ "$what" = pool ] && [ -n "$id" ] || continue
+    names=$1/books/$id.names
+    [ -e "$names" ] && [ "$names" -nt "$2" ] || names=$2
+    if timeout -s KILL 1 test "$folder/varve-books" -nt "$names" 2>/dev/null </dev/null; then return 0; fi
+  done <"$2"
+  return 1
+}
+
+# _varve_names KIND START: pools, disks, snapshots or jobs that begin with START. Each command leaves
+# the names of the pools that it has read in the home. varve is started only if a server or another
+# home has changed a pool since, or if the catalog has changed.
 _varve_names() {
-  local home cache line
+  local home cache
   home=$(_varve_home)
   [ -e "$home/catalog.db" ] || return 0
   cache=${XDG_CACHE_HOME:-$HOME/.cache}/varve
   mkdir -p "$cache" 2>/dev/null || return 0
-  cache=$cache/names$(echo "$home" | tr / -)
-  if [ ! -e "$cache" ] || [ "$home/catalog.db" -nt "$cache" ] || [ "$home/catalog.db-wal" -nt "$cache" ]; then
+  cache=$cache/pools$(echo "$home" | tr / -)
+  if _varve_outdated "$home" "$cache"; then
     "${varve_program:-varve}" --home "$home" completion names >"$cache.$$" 2>/dev/null </dev/null
     mv -f "$cache.$$" "$cache"
   fi
-  start=$2 awk -F "\t" -v kind="$1" '
+  start=$2 books=$home/books awk -F "\t" -v kind="$1" '
     BEGIN { start = ENVIRON["start"] }
     function offer(name) {
       if (index(name, start) == 1 && !(name in offered)) { offered[name]; print name }
@@ -32,36 +46,21 @@ _varve_names() {
     function disk_and(pool, disk, rest) {
       if (index(start, "/")) offer(pool "/" disk rest); else offer(disk rest)
     }
-    function read_books(file,   id) {
-      while ((getline < file) > 0) {
-        if ($1 == "pool") pool[$2] = $3
-        else if ($1 == "disk") { name[$2] = $5; of[$2] = $3 }
-        else if ($1 == "-disk") delete name[$2]
-        else if ($1 == "snapshot") { snapshot[$2] = $4; disk[$2] = $3 }
-        else if ($1 == "-snapshot") delete snapshot[$2]
-        else if ($1 == "job") job[$2] = $8
-        else if ($1 == "-job") delete job[$2]
-      }
-      close(file)
+    function offer_row(pool, what, disk, snapshot) {
+      if (what == "job") { if (kind == "job") offer(substr(disk, 1, 8)) }
+      else if (kind == "snapshot" && !index(start, "@")) { if (what == "disk") disk_and(pool, disk, "@") }
+      else if (what == "disk") { if (kind ~ /^(disk|state)$/) disk_and(pool, disk, "") }
+      else if (kind ~ /^(snapshot|state)$/) disk_and(pool, disk, "@" snapshot)
     }
-    $1 == "pool" {
+    $1 != "pool" { offer_row($2, $1, $3, $4); next }
+    {
       if (kind == "pool") offer($2)
       else if (kind == "place" || (start != "" && !index(start, "/") && kind != "job")) offer($2 "/")
-      if (kind !~ /^(pool|place)$/ && $3 != "") read_books($3 "/varve-books")
-      next
-    }
-    $1 == "disk" && kind ~ /^(disk|state)$/ { disk_and($2, $3, "") }
-    $1 == "disk" && kind == "snapshot" && !index(start, "@") { disk_and($2, $3, "@") }
-    $1 == "snapshot" && kind ~ /^(snapshot|state)$/ { disk_and($2, $3, "@" $4) }
-    END {
-      if (kind ~ /^(disk|state)$/) for (id in name) disk_and(pool[of[id]], name[id], "")
-      if (kind == "snapshot" && !index(start, "@"))
-        for (id in name) disk_and(pool[of[id]], name[id], "@")
-      else if (kind ~ /^(snapshot|state)$/)
-        for (id in snapshot) if (disk[id] in name)
-          disk_and(pool[of[disk[id]]], name[disk[id]], "@" snapshot[id])
-      if (kind == "job")
-        for (id in job) if (job[id] !~ /^(DONE|CANCELLED)$/) offer(substr(id, 1, 8))
+      if (kind ~ /^(pool|place)$/ || $4 == "") next
+      pool = $2
+      file = ENVIRON["books"] "/" $4 ".names"
+      while ((getline < file) > 0) offer_row(pool, $1, $2, $3)
+      close(file)
     }' "$cache" | sort
 }
 

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.PoolKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,9 +28,13 @@ final class LogCache {
   /// Exists from the discovery of lost transactions until the next rescan.
   private final Path lossRecord;
 
+  /// The names for shell completion (`answers.sh` in varve-cli).
+  private final Path names;
+
   LogCache(Path home, PoolRow pool) {
     this.pool = pool;
     this.copy = home.resolve("books").resolve(pool.id().toString());
+    this.names = copy.resolveSibling(pool.id() + ".names");
     this.lossRecord = copy.resolveSibling(pool.id() + ".lost");
   }
 
@@ -64,12 +72,40 @@ final class LogCache {
     }
   }
 
-  void store(Content content) throws IOException {
+  void store(Content content, Tables rows) throws IOException {
     Files.createDirectories(LayerFiles.folderOf(copy));
-    AtomicFile.of(copy)
-        .withoutFlush()
-        .preparedBy(made -> Files.setPosixFilePermissions(made, content.ownership().mode()))
-        .write(content.bytes());
+    AtomicFile.Preparation likeLog =
+        made -> Files.setPosixFilePermissions(made, content.ownership().mode());
+    if (pool.kind() == PoolKind.VIRTUAL) {
+      // First, so that an interruption leaves the copy outdated and both are written again.
+      AtomicFile.of(names).withoutFlush().preparedBy(likeLog).write(names(rows));
+    }
+    AtomicFile.of(copy).withoutFlush().preparedBy(likeLog).write(content.bytes());
+  }
+
+  /// One line for each disk, snapshot and unfinished job.
+  private static String names(Tables rows) {
+    StringBuilder text = new StringBuilder();
+    rows.disks.all().forEach(disk -> addLine(text, "disk", disk.name()));
+    for (SnapshotRow snapshot : rows.snapshots.all()) {
+      rows.disk(snapshot.disk())
+          .ifPresent(disk -> addLine(text, "snapshot", disk.name(), snapshot.name()));
+    }
+    for (JobRow job : rows.jobs.all()) {
+      if (job.state() != JobState.DONE && job.state() != JobState.CANCELLED) {
+        addLine(text, "job", job.id().toString());
+      }
+    }
+    return text.toString();
+  }
+
+  private static void addLine(StringBuilder text, String... fields) {
+    for (String field : fields) {
+      if (field.indexOf('\t') >= 0 || field.indexOf('\n') >= 0) {
+        return;
+      }
+    }
+    text.append(String.join("\t", fields)).append('\n');
   }
 
   /// Records that the log lacks an acknowledged transaction, and returns the warning.
@@ -114,6 +150,7 @@ final class LogCache {
 
   void delete() throws IOException {
     clearLoss();
+    AtomicFile.of(names).withoutFlush().delete();
     AtomicFile.of(copy).withoutFlush().delete();
   }
 }

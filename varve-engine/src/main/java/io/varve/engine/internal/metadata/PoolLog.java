@@ -363,7 +363,7 @@ final class PoolLog {
       return;
     }
     try {
-      cache.store(onPool(() -> LogCache.Content.of(path, known)));
+      cache.store(onPool(() -> LogCache.Content.of(path, known)), known.tables());
     } catch (IOException | BusyException _) {
       // The copy is only a fallback. The next command that reaches the pool updates it.
     }
@@ -372,10 +372,11 @@ final class PoolLog {
   /// Explains a failure to open or read the log for a change.
   RuntimeException explain(IOException e) {
     if (e instanceof NoSuchFileException || e instanceof DamagedLogException) {
-      Problems.guard(() -> {
+      try {
         site.requirePresent();
-        return true;
-      });
+      } catch (IOException | VarveException gone) {
+        return Problems.of(gone);
+      }
       return unreadable(e);
     }
     return new UncheckedIOException(e);

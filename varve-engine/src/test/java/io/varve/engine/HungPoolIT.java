@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static io.varve.engine.TestBed.MIB;
+import static io.varve.engine.TestBed.at;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.ToolRun;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// One pool is on a FUSE file system whose daemon is stopped, so that every access to it blocks.
+class HungPoolIT {
+  @TempDir Path root;
+
+  private static void signal(String name, ProcessHandle process) throws IOException {
+    ToolRun.of(List.of("sh", "-c", "kill -" + name + " " + process.pid())).ok();
+  }
+
+  @Test
+  void otherPoolsKeepWorkingAndListsNameIt() throws IOException {
+    try (ScratchFileSystem fuse = ScratchFileSystem.fuse(root);
+        TestBed bed = new TestBed(root).withPool().withDisk("d", MIB)) {
+      // The daemon for this test's own mount point.
+      List<ProcessHandle> daemons =
+          ProcessHandle.allProcesses()
+              .filter(process ->
+                  process
+                      .info()
+                      .commandLine()
+                      .orElse("")
+                      .endsWith("bindfs " + root.resolve("beneath") + " " + fuse.root()))
+              .toList();
+      assumeTrue(daemons.size() == 1, "the bindfs process cannot be found");
+      bed.varve.pools().create(PoolSpec.external("x", Files.createDirectories(root.resolve("x"))));
+      bed.varve.disks().create("x", "f", DiskSpec.of(MIB));
+      bed.varve.pools().create(PoolSpec.virtual("hung", fuse.root().resolve("hung")));
+      bed.varve.disks().create("hung", "e", DiskSpec.of(MIB));
+      List<String> warnings = new CopyOnWriteArrayList<>();
+      Varve varve = Varve.open(bed.config.withProgress(TestBed.collecting(warnings)));
+      varve.disks().show(at("e"));
+
+      signal("STOP", daemons.getFirst());
+      try {
+        assertThat(
+                CompletableFuture.runAsync(
+                    () -> workBeside(varve), task -> Thread.ofPlatform().start(task)))
+            .succeedsWithin(Duration.ofMinutes(2));
+      } finally {
+        signal("CONT", daemons.getFirst());
+      }
+      assertThat(warnings)
+          .isNotEmpty()
+          .allMatch(text -> text.contains("pool 'hung' does not respond"));
+      bed.varve.snapshots().create(at("e"), "s", SnapshotKindChoice.AUTO);
+    }
+  }
+
+  private static void workBeside(Varve varve) {
+    for (String disk : List.of("d", "f")) {
+      varve.snapshots().create(at(disk), "s", SnapshotKindChoice.AUTO);
+      varve.snapshots().revert(at(disk + "@s"), null);
+      varve.snapshots().delete(at(disk + "@s"));
+    }
+    varve.disks().create(TestBed.POOL, "new", DiskSpec.of(MIB));
+    varve.jobs().runAll(null);
+    assertThat(varve.vms().list()).isEmpty();
+    assertThat(varve.schedules().list()).isEmpty();
+    assertThat(varve.disks().list(null))
+        .extracting(DiskView::name)
+        .containsExactly("d", "new", "f");
+    assertThat(varve.pools().list())
+        .filteredOn(pool -> pool.problem() != null)
+        .extracting(PoolView::name)
+        .containsExactly("hung");
+    varve.close();
+  }
+}
