@@ -16,4 +16,6 @@ public record Replica(
     @Doc("Why the last attempt failed.") @Nullable String problem,
     @Doc("True if every upkeep updates it.") boolean follows,
     @Doc("Snapshots that are not replicated because they are not on the current branch.")
-        List<String> omitted) {}
+        List<String> omitted,
+    @Doc("True if another home updates it on every upkeep and this one does not.")
+        boolean followedElsewhere) {}

@@ -189,6 +189,12 @@ final class CopyGroup {
         if (copy.problem() != null) {
           problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
         }
+        if (copy.followedElsewhere()) {
+          problems.add(
+              "note: %s: %s"
+                  .formatted(
+                      copy.disk(), TransferResults.followedElsewhere(copy.disk(), copy.to())));
+        }
         if (!copy.omitted().isEmpty()) {
           problems.add(
               "note: %s to %s: %s".formatted(copy.disk(), copy.to(), omitted(copy.omitted())));

@@ -66,7 +66,8 @@ public final class CopyHandlers {
                     copy.behind(),
                     copy.problem(),
                     copy.following(),
-                    copy.omitted()))
+                    copy.omitted(),
+                    copy.followedElsewhere()))
             .toList();
     Page<Replica> page = Page.of(replicas, request.limit(), request.offset());
     return new ReplicaList(page.items(), unreadable, page.total());

@@ -4,6 +4,7 @@ package io.varve.ops.copy;
 import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.CopyView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.image.words.ShellWord;
@@ -31,6 +32,14 @@ public final class FollowedReplication {
     Copies copies = context.varve().copies();
     List<Copies.Followed> due =
         copies.followed().stream().filter(each -> pool == null || isIn(each, pool)).toList();
+    // The other steps of upkeep report a pool that cannot be read.
+    for (CopyView copy : copies.list((_, _) -> {})) {
+      if (copy.followedElsewhere() && (pool == null || pool.equals(Addresses.pool(copy.disk())))) {
+        events.accept(
+            copy.to(),
+            note(copy.disk(), TransferResults.followedElsewhere(copy.disk(), copy.to())));
+      }
+    }
     // One batch for each destination, so that disks of a VM which are followed singly move
     // together.
     Map<String, Set<String>> byDestination = new LinkedHashMap<>();

@@ -4,6 +4,7 @@ package io.varve.ops.copy;
 import io.varve.api.copy.Transfer;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Count;
+import io.varve.image.words.ShellWord;
 import java.util.function.LongFunction;
 
 /// The result of replicating one disk, as a record and as a sentence.
@@ -24,6 +25,12 @@ public final class TransferResults {
         outcome.warnings(),
         outcome.problem(),
         outcome.omitted());
+  }
+
+  /// For a replica that only another home updates, as after a pool has moved.
+  public static String followedElsewhere(String disk, String to) {
+    return "another home replicates it to %s; to do that here, run: varve disk send %s %s --follow"
+        .formatted(to, disk, ShellWord.of(to));
   }
 
   /// @param size formats a number of bytes

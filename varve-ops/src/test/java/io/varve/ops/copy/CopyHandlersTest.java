@@ -3,12 +3,19 @@ package io.varve.ops.copy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.Role;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ForgetReplicas;
+import io.varve.api.copy.ListReplicas;
+import io.varve.api.copy.Replica;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.copy.Transfers;
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.pool.RescanFolder;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.ops.Caller;
 import io.varve.ops.OpsBed;
 import java.io.IOException;
@@ -54,6 +61,19 @@ class CopyHandlersTest {
             bed.call(
                 operator, CopyOperations.FORGET, new ForgetReplicas("main/shop", "localhost:main")))
         .hasMessageContaining("an ssh target requires the role admin");
+  }
+
+  @Test
+  void aHomeThatTakesOverAPoolLearnsThatItDoesNotReplicateIt() throws IOException {
+    follow(OpsBed.ADMIN, "usb");
+    try (OpsBed other = new OpsBed(folder.resolve("other"))) {
+      other.call(PoolOperations.RESCAN_FOLDER, new RescanFolder(folder.resolve("main").toString()));
+      assertThat(other.call(CopyOperations.LIST, new ListReplicas("shop", null, null)).copies())
+          .extracting(Replica::follows, Replica::followedElsewhere)
+          .containsExactly(tuple(false, true));
+      assertThat(other.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).events())
+          .anyMatch(event -> event.text().endsWith("varve disk send main/shop usb --follow"));
+    }
   }
 
   @Test
