@@ -11,9 +11,11 @@ import io.varve.api.pool.QuorumProfile;
 import io.varve.api.schedule.ScheduleScope;
 import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.api.vm.Consistency;
+import io.varve.api.vm.DefinitionChangeKind;
 import io.varve.api.vm.VmStatus;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.image.qcow2.check.CheckReport;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
@@ -34,6 +36,7 @@ class EnumsTest {
     assertSameConstants(io.varve.engine.model.Consistency.values(), Consistency.values());
     assertSameConstants(io.varve.engine.model.UpkeepEvent.Kind.values(), UpkeepEventKind.values());
     assertSameConstants(ScheduleSubject.Kind.values(), ScheduleScope.values());
+    assertSameConstants(VmCloneChange.Kind.values(), DefinitionChangeKind.values());
     assertSameConstants(DoctorReport.Kind.values(), FindingKind.values());
     assertSameConstants(CheckReport.Verdict.values(), CheckVerdict.values());
   }

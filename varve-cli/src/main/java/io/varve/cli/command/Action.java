@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/// One thing a user can ask for. A verb reads its options, asks the engine, and hands the answer to
-/// its [Session], which prints it as text, table or JSON.
+/// A command. It turns its options into a request, calls the operation through its [Session], and
+/// prints the result as text or JSON.
 abstract class Action implements Callable<Integer> {
   @Spec @Nullable CommandSpec spec;
 

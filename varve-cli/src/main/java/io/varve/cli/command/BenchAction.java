@@ -11,6 +11,7 @@ import io.varve.ops.io.Tool;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -56,7 +57,7 @@ final class BenchAction extends Action {
           clones > 0
               ? new CloneBench(varve, folder, qemuImg).run(clones, rounds)
               : new RowSnapshotBench(varve, folder, qemuImg).run(rounds);
-      session.answer(Shapes.list("lines", lines), lines);
+      session.answer(Map.of("lines", lines), lines);
       session.also(List.of("", Machine.describe(folder) + "."));
     } finally {
       Folders.delete(folder);

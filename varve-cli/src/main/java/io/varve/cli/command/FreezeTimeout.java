@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.model.VmSnapshotSpec;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -21,17 +19,5 @@ final class FreezeTimeout {
   /// The option as a request field.
   @Nullable String text() {
     return SpanConverter.text(given);
-  }
-
-  /// The option's value, or null if it was not given.
-  @Nullable Duration checked(boolean quiesce) {
-    if (given != null && !quiesce) {
-      throw new UsageException("--freeze-timeout requires --quiesce", "add --quiesce");
-    }
-    try {
-      return new VmSnapshotSpec(quiesce, false, given).freezeTimeout();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException(String.valueOf(e.getMessage()), "write: --freeze-timeout 2min");
-    }
   }
 }

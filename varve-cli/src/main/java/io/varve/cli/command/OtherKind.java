@@ -2,6 +2,10 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.ShowChain;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.image.words.ShellWord;
@@ -84,12 +88,15 @@ final class OtherKind {
   private static boolean isThere(Session session, boolean disk, String name) {
     try {
       if (disk) {
-        session.varve().disks().show(DiskAddress.parseDisk(name));
+        DiskAddress address = DiskAddress.parseDisk(name);
+        session.call(
+            DiskOperations.SHOW_CHAIN, new ShowChain(address.pool(), address.disk(), null, false));
       } else {
-        session.varve().vms().show(name);
+        session.call(VmOperations.SHOW, new VmRequest(name));
       }
       return true;
-    } catch (VarveException _) {
+    } catch (VarveException | ApiException _) {
+      // The original error is reported.
       return false;
     }
   }

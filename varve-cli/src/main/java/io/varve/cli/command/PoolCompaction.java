@@ -7,19 +7,15 @@ import io.varve.api.pool.Compaction;
 import io.varve.api.pool.CompactionStep;
 import io.varve.api.pool.DeepDisk;
 import io.varve.api.pool.PoolOperations;
-import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskView;
 import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve pool compact`, and what `varve pool set` says of it: layers that need not be there, and
-/// data that nothing reads.
+/// `varve pool compact`.
 final class PoolCompaction {
 
   private PoolCompaction() {}
@@ -93,24 +89,6 @@ final class PoolCompaction {
                     Count.of(disk.shared(), "layer")));
       }
       return lines;
-    }
-  }
-
-  /// What to say of a disk that is deeper than its pool wants it to be; null for nothing.
-  static @Nullable String warning(Session session, String pool, int depth) {
-    CompactionPolicy policy = session.varve().pools().compaction(pool);
-    return policy.isDeep(depth)
-        ? ("%d layers, more than the limit of %d (--compact-depth): delete snapshots"
-                + " that are not needed")
-            .formatted(depth, policy.softDepth())
-        : null;
-  }
-
-  /// Says so on standard error, after a verb that made a disk deeper.
-  static void note(Session session, DiskView disk) {
-    String warning = session.json() ? null : warning(session, disk.pool(), disk.depth());
-    if (warning != null) {
-      session.terminal().err().println("note: %s has %s".formatted(disk.address(), warning));
     }
   }
 }

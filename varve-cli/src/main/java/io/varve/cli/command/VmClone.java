@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.ApiException;
-import io.varve.api.export.AttachDisk;
-import io.varve.api.export.ExportOperations;
+import io.varve.api.disk.DiskCopy;
+import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.ClonedVm;
+import io.varve.api.vm.ClonedVms;
+import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.VmOperations;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.model.VmCloneOutcome;
-import io.varve.image.words.ShellWord;
+import io.varve.ops.Enums;
+import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -65,49 +64,22 @@ final class VmClone extends Action {
   @Override
   void run(Session session) {
     long start = System.nanoTime();
-    String vm = source;
-    String snapshot = null;
-    if (source.contains("@")) {
-      VmSnapshots.Point point = VmSnapshots.Point.of(source, null);
-      vm = point.vm();
-      snapshot = point.snapshot();
-    }
-    List<VmCloneOutcome> made =
-        session.varve().vms().clone(vm, snapshot, CloneNames.of(name, count), full);
+    VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
+    ClonedVms made =
+        point == null
+            ? session.call(VmOperations.CLONE, new CloneVm(source, null, name, full, count))
+            : session.call(
+                VmOperations.CLONE_SNAPSHOT,
+                new CloneVm(point.vm(), point.snapshot(), name, full, count));
     List<String> lines = new ArrayList<>();
-    List<Shapes.Shape> shapes = new ArrayList<>();
-    for (VmCloneOutcome clone : made) {
-      List<String> warnings = new ArrayList<>(clone.warnings());
-      boolean served =
-          clone.served() && clone.address() != null && attach(session, clone, warnings);
-      lines.addAll(lines(session, clone, served, warnings));
-      shapes.add(shape(clone).with("served", served).with("warnings", warnings));
-    }
+    made.clones().forEach(clone -> lines.addAll(lines(session, clone)));
     lines.add(
-        "%s in %s".formatted(Count.of(made.size(), "VM"), Elapsed.human(Elapsed.since(start))));
-    session.answer(Shapes.list("clones", shapes), lines);
+        "%s in %s"
+            .formatted(Count.of(made.clones().size(), "VM"), Elapsed.human(Elapsed.since(start))));
+    session.answer(made, lines);
   }
 
-  /// The clone of a served VM is served too. If that fails, it still works with its files.
-  private static boolean attach(Session session, VmCloneOutcome clone, List<String> warnings) {
-    boolean all = true;
-    for (CloneOutcome made : clone.disks()) {
-      String disk = made.disk().address();
-      try {
-        session.call(ExportOperations.ATTACH, new AttachDisk(disk, clone.name(), false));
-      } catch (ApiException e) {
-        all = false;
-        warnings.add(
-            "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s"
-                .formatted(
-                    disk, e.problem().detail(), ShellWord.of(disk), ShellWord.of(clone.name())));
-      }
-    }
-    return all;
-  }
-
-  private List<String> lines(
-      Session session, VmCloneOutcome clone, boolean served, List<String> warnings) {
+  private List<String> lines(Session session, ClonedVm clone) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: %s clone of %s, %s"
@@ -117,42 +89,42 @@ final class VmClone extends Action {
                 source,
                 Count.of(clone.disks().size(), "disk")));
     Table files = new Table(Column.left("DISK"), Column.left("FILE"));
-    for (CloneOutcome disk : clone.disks()) {
+    for (DiskCopy disk : clone.disks()) {
       files.row(disk.disk().address(), disk.disk().file());
     }
     clone.files().forEach(file -> files.row("UEFI variables", file));
     lines.addAll(session.table(files, "  "));
-    if (served) {
+    if (clone.served()) {
       lines.add("  its disks come from varve serve, like those of the original");
     }
     if (!clone.left().isEmpty()) {
       lines.add("  writable disks that were not cloned: " + String.join(", ", clone.left()));
     }
     List<String> listed = clone.left().stream().map(device -> "disk " + device).toList();
-    for (VmCloneChange change : clone.changes()) {
+    for (DefinitionChange change : clone.changes()) {
       if (!listed.contains(change.item())) {
         lines.add(
-            "  %s %s: %s".formatted(Shapes.word(change.kind()), change.item(), change.detail()));
+            "  %s %s: %s".formatted(Enums.word(change.kind()), change.item(), change.detail()));
       }
     }
-    warnings.forEach(warning -> lines.add("  ! " + warning));
-    lines.addAll(start(session, clone));
+    clone.warnings().forEach(warning -> lines.add("  ! " + warning));
+    lines.addAll(start(clone));
     return lines;
   }
 
-  private static List<String> start(Session session, VmCloneOutcome clone) {
+  private static List<String> start(ClonedVm clone) {
     String address = clone.address();
     if (address != null) {
-      return List.of("  start it: " + VmAddress.virsh(address, "start"));
+      return List.of("  start it: " + VmAddresses.virsh(address, "start"));
     }
     List<String> lines = new ArrayList<>();
     lines.add("  start it with the original's command line, but with its own MAC addresses,");
     lines.add("  ports, sockets and TPM state, and with");
-    for (CloneOutcome disk : clone.disks()) {
+    for (DiskCopy disk : clone.disks()) {
       lines.add(
           "    -drive file=$(varve disk path %s),format=qcow2".formatted(disk.disk().address()));
     }
-    String expected = expected(session, clone.name());
+    String expected = clone.monitorSocket();
     if (expected != null) {
       lines.add("    -qmp unix:%s,server=on,wait=off".formatted(expected));
     }
@@ -160,32 +132,5 @@ final class VmClone extends Action {
         "  %s add it: varve vm add %s --qmp SOCKET"
             .formatted(expected == null ? "then" : "with another monitor,", clone.name()));
     return lines;
-  }
-
-  /// The monitor socket that Varve expects the clone at; null if the clone was not added.
-  private static @Nullable String expected(Session session, String name) {
-    try {
-      String address = session.varve().vms().show(name).address();
-      return address.startsWith(VmAddress.QMP) ? address.substring(VmAddress.QMP.length()) : null;
-    } catch (NotFoundException _) {
-      return null;
-    }
-  }
-
-  private static Shapes.Shape shape(VmCloneOutcome clone) {
-    return Shapes.shape()
-        .with("name", clone.name())
-        .with("address", clone.address())
-        .with("disks", clone.disks().stream().map(Shapes::copy).toList())
-        .with("files", clone.files().stream().map(Object::toString).toList())
-        .with("left", clone.left())
-        .with("changes", clone.changes().stream().map(VmClone::shape).toList());
-  }
-
-  private static Shapes.Shape shape(VmCloneChange change) {
-    return Shapes.shape()
-        .with("kind", Shapes.word(change.kind()))
-        .with("item", change.item())
-        .with("detail", change.detail());
   }
 }

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.DiskAddress;
+import io.varve.api.Operation;
+import io.varve.api.disk.DiskDeletionPreview;
+import io.varve.api.vm.DeleteVm;
+import io.varve.api.vm.DeleteVmSnapshot;
+import io.varve.api.vm.VmDeletion;
+import io.varve.api.vm.VmDeletionPreview;
+import io.varve.api.vm.VmOperations;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DeleteOutcome;
-import io.varve.engine.model.DeletePreview;
-import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.VmDeleteSpec;
-import io.varve.engine.model.VmSnapshotView;
-import io.varve.engine.model.VmView;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve vm delete`: a VM with its disks, or one of its states.
+/// `varve vm delete`: a VM with its disks, or one of its snapshots.
 @Command(
     name = "delete",
     description = {
@@ -46,147 +45,94 @@ final class VmDelete extends Action {
   @Option(names = "--undefine", description = "also delete the libvirt definition")
   boolean undefine;
 
-  @Mixin LegacyDeleteChoice choice = new LegacyDeleteChoice();
-
-  /// The snapshot, or null for the whole VM.
-  private @Nullable String state;
+  @Mixin DeleteChoice choice = new DeleteChoice();
 
   @Override
   void run(Session session) throws Exception {
-    String vm = what;
     if (what.contains("@")) {
       VmSnapshots.Point point = VmSnapshots.Point.of(what, null);
-      vm = point.vm();
-      state = point.snapshot();
+      run(
+          session,
+          VmOperations.PREVIEW_DELETE_SNAPSHOT,
+          VmOperations.DELETE_SNAPSHOT,
+          new DeleteVmSnapshot(point.vm(), point.snapshot(), choice.grace(), choice.background));
+    } else {
+      run(
+          session,
+          VmOperations.PREVIEW_DELETE,
+          VmOperations.DELETE,
+          new DeleteVm(what, choice.grace(), choice.background, undefine));
     }
-    String snapshot = state;
-    Map<DiskAddress, DeletePreview> previews =
-        snapshot == null
-            ? session.varve().vms().previewDelete(vm)
-            : session.varve().vms().previewDelete(vm, snapshot);
+  }
+
+  private <Q extends Record> void run(
+      Session session,
+      Operation<Q, VmDeletionPreview> preview,
+      Operation<Q, VmDeletion> delete,
+      Q request)
+      throws IOException {
     if (choice.dryRun) {
-      preview(session, vm, previews);
-    } else if (session.confirmed(question(session, vm, previews))) {
-      delete(session, vm);
+      answer(session, session.call(preview, request));
+    } else if (!session.asks() || session.confirmed(question(session.call(preview, request)))) {
+      answer(session, session.call(delete, request));
     }
   }
 
-  private void preview(Session session, String vm, Map<DiskAddress, DeletePreview> previews) {
+  private static void answer(Session session, VmDeletionPreview preview) {
     List<String> lines = new ArrayList<>();
-    List<Shapes.Shape> shapes = new ArrayList<>();
-    previews.forEach((disk, preview) -> {
+    for (DiskDeletionPreview disk : preview.previews()) {
       lines.addAll(
-          state == null
-              ? LegacyPreviewText.ofDisk(session, disk.toString(), preview)
-              : LegacyPreviewText.lines(session, preview));
-      shapes.add(LegacyPreviewText.shape(preview).with("disk", disk.toString()));
-    });
-    lines.addAll(memory(session, vm));
-    List<ExcludedDisk> kept = kept(session.varve().vms().show(vm));
-    lines.addAll(VmText.excluded("would not be deleted", kept));
-    lines.add("nothing was changed");
-    session.answer(
-        shape(vm).with("previews", shapes).with("excluded", Shapes.excluded(kept)), lines);
-  }
-
-  private Shapes.Shape shape(String vm) {
-    return Shapes.shape().with("vm", vm).with("snapshot", state);
-  }
-
-  private List<String> memory(Session session, String vm) {
-    long bytes =
-        session.varve().vms().show(vm).snapshots().stream()
-            .filter(each -> state == null || each.name().equals(state))
-            .mapToLong(VmSnapshotView::memoryBytes)
-            .sum();
-    return bytes == 0 ? List.of() : List.of("  %s of memory".formatted(session.size(bytes)));
-  }
-
-  private String question(Session session, String vm, Map<DiskAddress, DeletePreview> previews) {
-    String notes = LegacyPreviewText.notes(List.copyOf(previews.values()));
-    if (state != null) {
-      return "Deletes snapshot %s@%s of %s.%s"
-          .formatted(vm, state, Count.of(previews.size(), "disk"), notes);
+          preview.snapshot() == null
+              ? PreviewText.ofDisk(session, disk)
+              : PreviewText.lines(session, disk.preview()));
     }
-    long snapshots = previews.values().stream().mapToLong(each -> each.snapshots().size()).sum();
-    List<String> disks = previews.keySet().stream().map(DiskAddress::toString).toList();
+    if (preview.memoryBytes() > 0) {
+      lines.add("  %s of memory".formatted(session.size(preview.memoryBytes())));
+    }
+    lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
+    lines.add("nothing was changed");
+    session.answer(preview, lines);
+  }
+
+  private String question(VmDeletionPreview preview) {
+    List<DiskDeletionPreview> disks = preview.previews();
+    String notes =
+        PreviewText.sentences(
+            disks.stream().flatMap(disk -> disk.preview().notes().stream()).toList());
+    if (preview.snapshot() != null) {
+      return "Deletes snapshot %s@%s of %s.%s"
+          .formatted(preview.vm(), preview.snapshot(), Count.of(disks.size(), "disk"), notes);
+    }
+    long snapshots = disks.stream().mapToLong(disk -> disk.preview().snapshots().size()).sum();
     return "Deletes VM %s%s%s.%s%s"
         .formatted(
-            vm,
+            preview.vm(),
             disks.isEmpty()
                 ? ""
                 : " with %s (%s) and %s"
                     .formatted(
                         Count.of(disks.size(), "disk"),
-                        String.join(", ", disks),
+                        disks.stream()
+                            .map(DiskDeletionPreview::disk)
+                            .collect(Collectors.joining(", ")),
                         Count.of(snapshots, "snapshot")),
             undefine ? ", and its definition in libvirt" : "",
-            forGood(session, previews)
+            preview.withoutGrace()
                 ? " This cannot be undone; --grace 24h keeps its disks for a day."
                 : "",
             notes);
   }
 
-  /// True if a disk could be given time to come back, and is not.
-  private boolean forGood(Session session, Map<DiskAddress, DeletePreview> previews) {
-    return previews.keySet().stream()
-        .map(disk -> session.varve().pools().show(String.valueOf(disk.pool())))
-        .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
-        .anyMatch(pool -> (choice.grace == null ? pool.undeleteFor() : choice.grace).isZero());
-  }
-
-  private void delete(Session session, String vm) {
-    String snapshot = state;
-    VmView before = session.varve().vms().show(vm);
-    Map<DiskAddress, DeleteOutcome> deleted =
-        snapshot == null
-            ? session.varve().vms().delete(vm, new VmDeleteSpec(choice.grace, undefine))
-            : session.varve().vms().delete(vm, snapshot, choice.grace);
-    LegacyDeleteChoice.Told told =
-        choice.finish(
-            session,
-            deleted.entrySet().stream()
-                .map(each -> {
-                  String name = each.getKey() + (snapshot == null ? "" : "@" + snapshot);
-                  return new LegacyDeleteChoice.Deleted(name, name, each.getValue());
-                })
-                .toList());
-    List<String> lines = told.lines();
-    if (snapshot == null) {
-      lines.add("vm %s: deleted".formatted(vm));
-      lines.addAll(left(before));
-    } else if (!session.json()
-        && deleted.values().stream().anyMatch(each -> !each.jobs().isEmpty())) {
-      lines.addAll(HeldSpace.lines(session, deleted.keySet()));
+  private static void answer(Session session, VmDeletion deletion) {
+    List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
+    if (deletion.snapshot() == null) {
+      lines.add("vm %s: deleted".formatted(deletion.vm()));
     }
-    List<ExcludedDisk> kept = kept(before);
-    lines.addAll(VmText.excluded("not deleted", kept));
-    session.answer(
-        shape(vm).with("deletions", told.shapes()).with("excluded", Shapes.excluded(kept)), lines);
-  }
-
-  /// The parts of the VM, or of its snapshot, that the delete leaves.
-  private List<ExcludedDisk> kept(VmView vm) {
-    if (state == null) {
-      return vm.excluded();
-    }
-    return vm.snapshots().stream()
-        .filter(each -> each.name().equals(state))
-        .flatMap(each -> each.detached().stream())
-        .map(disk ->
-            new ExcludedDisk("", disk + "@" + state + ", whose disk the VM no longer has", true))
-        .toList();
-  }
-
-  /// What the user may want to delete by other means.
-  private List<String> left(VmView vm) {
-    List<String> lines = new ArrayList<>();
-
-    if (!undefine && VmAddress.isLibvirt(vm.address()) && vm.program() != null) {
+    if (deletion.undefineCommand() != null) {
       lines.add("  its definition stays in libvirt. To delete that too:");
-      String order = "undefine --snapshots-metadata --managed-save --nvram";
-      lines.add("    " + VmAddress.virsh(vm.address(), order));
+      lines.add("    " + deletion.undefineCommand());
     }
-    return lines;
+    lines.addAll(VmText.excluded("not deleted", deletion.excluded()));
+    session.answer(deletion, lines);
   }
 }

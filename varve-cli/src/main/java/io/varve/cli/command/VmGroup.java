@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.AddVm;
+import io.varve.api.vm.ListVms;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDetails;
+import io.varve.api.vm.VmList;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.PoolView;
-import io.varve.engine.model.VmView;
-import java.nio.file.Path;
+import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -78,8 +82,9 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      VmView vm = session.varve().vms().add(name, VmAddress.of(address, qmp, libvirt));
-      session.answer(Shapes.vm(vm), VmText.added(vm));
+      String given = VmAddress.of(address, qmp, libvirt, path -> HostPaths.of(session, path));
+      Vm vm = session.call(VmOperations.ADD, new AddVm(name, given));
+      session.answer(vm, VmText.added(vm));
     }
   }
 
@@ -96,9 +101,8 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      session.varve().vms().remove(name);
       session.answer(
-          Shapes.shape().with("removed", name),
+          session.call(VmOperations.REMOVE, new VmRequest(name)),
           "vm %s: unregistered; the VM and its disks are unchanged".formatted(name));
     }
   }
@@ -123,9 +127,7 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      Filter filter = new Filter(name);
-      List<VmView> vms =
-          session.varve().vms().list().stream().filter(vm -> filter.matches(vm.name())).toList();
+      VmList list = session.call(VmOperations.LIST, new ListVms(name, null, null, null));
       Table table =
           new Table(
                   Column.left("VM"),
@@ -135,23 +137,25 @@ final class VmGroup {
                   Column.right("SNAPSHOTS"),
                   Column.left("PROGRAM"))
               .spare("SNAPSHOTS", "PROGRAM");
-      for (VmView vm : vms) {
+      for (Vm vm : list.vms()) {
         table.row(
             vm.name(),
-            Shapes.word(vm.status()),
+            Enums.word(vm.status()),
             vm.address(),
             vm.disks().size(),
             vm.snapshots().size(),
             program(vm));
       }
       session.answer(
-          Shapes.list("vms", vms.stream().map(Shapes::vm).toList()),
+          list,
           table,
-          filter.nothing("no VMs yet: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN"));
+          name == null
+              ? "no VMs yet: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN"
+              : "nothing matches '" + name + "'");
     }
 
     /// What is wrong comes first. Nothing tells what runs a VM of plain QEMU that is off.
-    private static String program(VmView vm) {
+    private static String program(Vm vm) {
       String program = vm.program();
       String problem = vm.problem();
       return problem != null ? "! " + problem : program == null ? "-" : program;
@@ -175,20 +179,15 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      VmView vm = session.varve().vms().show(name);
+      VmDetails details = session.call(VmOperations.SHOW, new VmRequest(name));
       if (session.script()) {
-        session.answer(Shapes.vm(vm), VmText.disks(vm).forScripts());
+        session.answer(details, VmText.disks(details.vm()).forScripts());
         return;
       }
-      List<Path> pools =
-          session.varve().pools().list().stream()
-              .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
-              .map(PoolView::path)
-              .toList();
-      List<String> lines = new ArrayList<>(VmText.lines(vm));
-      lines.addAll(VmText.snapshots(session, vm));
-      lines.addAll(VmText.oldPaths(vm, pools));
-      session.answer(Shapes.vm(vm), lines);
+      List<String> lines = new ArrayList<>(VmText.lines(details.vm()));
+      lines.addAll(VmText.snapshots(session, details));
+      lines.addAll(VmText.oldPaths(details.vm(), details.outdatedDevices()));
+      session.answer(details, lines);
     }
   }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.cli.text.Elapsed;
-import io.varve.engine.model.VmStatus;
-import io.varve.engine.model.VmView;
-import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/// `varve vm resume`: a guest goes on from its memory.
+/// `varve vm resume`: resumes a guest from saved memory.
 @Command(
     name = "resume",
     description = {
@@ -31,26 +31,8 @@ final class VmResume extends Action {
   @Override
   void run(Session session) {
     long start = System.nanoTime();
-    VmView vm = session.varve().vms().resume(name);
+    Vm vm = session.call(VmOperations.RESUME, new VmRequest(name));
     session.answer(
-        Shapes.vm(vm),
-        "vm %s: resumed in %s".formatted(vm.name(), Elapsed.human(Elapsed.since(start))));
-  }
-
-  /// What to do after a VM that is off went back to a state with memory.
-  static List<String> hint(VmView vm, String snapshot) {
-    boolean memory =
-        vm.snapshots().stream()
-            .filter(state -> state.name().equals(snapshot))
-            .anyMatch(state -> VmText.isResumable(vm, state));
-    if (!memory || vm.status() == VmStatus.RUNNING || vm.status() == VmStatus.PAUSED) {
-      return List.of();
-    }
-    boolean starts = vm.address().startsWith("libvirt:");
-    return List.of(
-        "  boot the guest, or resume it with its memory: "
-            + (starts ? "" : "start QEMU with -incoming defer, then ")
-            + "varve vm resume "
-            + vm.name());
+        vm, "vm %s: resumed in %s".formatted(vm.name(), Elapsed.human(Elapsed.since(start))));
   }
 }

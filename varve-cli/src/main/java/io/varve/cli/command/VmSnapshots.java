@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.pool.PoolKind;
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.SnapshotVm;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDetails;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
+import io.varve.api.vm.VmRevertPreview;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.VmDiskView;
-import io.varve.engine.model.VmRevertSpec;
-import io.varve.engine.model.VmSnapshotOutcome;
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmStatus;
-import io.varve.engine.model.VmView;
-import java.nio.file.Path;
+import io.varve.ops.vm.VmAddresses;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Objects;
-import java.util.Set;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,17 +39,6 @@ final class VmSnapshots {
       }
       return new Point(parts[0], parts[1]);
     }
-  }
-
-  /// The disks that a verb has moved, as they are after it.
-  private static List<DiskView> now(Session session, List<String> disks) {
-    return disks.stream()
-        .map(disk -> session.varve().disks().show(DiskAddress.parseDisk(disk)))
-        .toList();
-  }
-
-  private static List<String> inPools(VmView vm) {
-    return vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).toList();
   }
 
   /// Takes a snapshot of all disks of a VM.
@@ -91,32 +80,30 @@ final class VmSnapshots {
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
 
-    @Mixin LegacyRemarks.Given remark = new LegacyRemarks.Given();
+    @Mixin Remarks.Given remark = new Remarks.Given();
 
     @Override
     void run(Session session) {
       Point point = Point.of(snapshot, name);
-      remark.check(session);
-      VmSnapshotSpec spec = new VmSnapshotSpec(quiesce, memory, freezeTimeout.checked(quiesce));
-      if (memory) {
-        VmStandstill.announced(session, point.vm());
+      if (memory && !session.json()) {
+        VmDetails vm = session.call(VmOperations.SHOW, new VmRequest(point.vm()));
+        VmText.announcePause(session, point.vm(), vm.memoryPauseBytes());
       }
-      VmSnapshotOutcome taken = session.varve().vms().snapshot(point.vm(), point.snapshot(), spec);
-      remark.note(
-          session,
-          taken.disks().stream()
-              .map(each -> DiskAddress.parseDisk(each.disk()).at(each.name()))
-              .toList());
-      List<String> names = taken.disks().stream().map(each -> each.disk()).toList();
-      if (session.json()) {
-        List<Path> files = LegacyNewFile.of(session, names);
-        session.answer(Shapes.vmSnapshot(taken, spec, files));
-        return;
-      }
-      List<DiskView> disks = now(session, names);
-      List<Path> files = disks.stream().map(DiskView::file).toList();
-      session.answer(Shapes.vmSnapshot(taken, spec, files), VmText.taken(taken, spec, disks));
-      disks.forEach(disk -> LegacyVmDepth.note(session, disk));
+      TakenVmSnapshot taken =
+          session.call(
+              VmOperations.SNAPSHOT,
+              new SnapshotVm(
+                  point.vm(),
+                  point.snapshot(),
+                  quiesce,
+                  freezeTimeout.text(),
+                  memory,
+                  remark.expires,
+                  remark.text));
+      session.answer(taken, VmText.taken(taken));
+      taken
+          .snapshots()
+          .forEach(each -> VmDepth.note(session, DiskAddress.parseDisk(each.snapshot().disk())));
     }
   }
 
@@ -160,79 +147,70 @@ final class VmSnapshots {
     @Override
     void run(Session session) throws Exception {
       Point point = Point.of(snapshot, name);
-      VmView before = session.varve().vms().show(point.vm());
-      boolean goesOn =
-          runs(before)
-              && !restart
-              && VmStandstill.hasMemory(before, point.snapshot())
-              && VmStandstill.announced(session, point.vm());
-      LeftBehind left = LeftBehind.of(session, now(session, inPools(before)));
-      String question =
-          goesOn
-              ? "Reverts the disks and the memory of %s to @%s.%s"
-                  .formatted(point.vm(), point.snapshot(), lost(left))
-              : question(session, before, point, left);
-      if (!question.isEmpty() && !session.confirmed(question)) {
+      // The merges run after the result is printed, because they may take long.
+      RevertVm request = new RevertVm(point.vm(), point.snapshot(), restart, keepAs, true);
+      VmRevertPreview preview = session.call(VmOperations.PREVIEW_REVERT, request);
+      VmText.announcePause(session, point.vm(), preview.memoryPauseBytes());
+      if (preview.needsConfirmation() && !session.confirmed(question(preview))) {
         return;
       }
-      Set<String> pools = new LinkedHashSet<>();
-      now(session, inPools(before)).forEach(disk -> pools.add(disk.pool()));
-      Set<UUID> known = new HashSet<>();
-      pools.forEach(pool -> known.addAll(LeftJobs.before(session, pool)));
-      long start = System.nanoTime();
-      VmRevertSpec spec = new VmRevertSpec(keepAs, restart);
-      VmView after = session.varve().vms().revert(point.vm(), point.snapshot(), spec);
+      RevertedVm reverted = session.call(VmOperations.REVERT, request);
+      session.answer(reverted, lines(session, reverted, point.snapshot()));
+      JobText.finish(session, reverted.jobResults(), background);
+    }
+
+    private String question(VmRevertPreview preview) {
+      String what =
+          switch (preview.effect()) {
+            case RESUME -> "Reverts the disks and the memory of " + preview.vm() + " to";
+            case RESTART -> "Resets the guest of " + preview.vm() + " and boots it from";
+            case NONE, REFUSED -> "Reverts the disks of " + preview.vm() + " to";
+          };
+      String lost =
+          " What was written since the last snapshot "
+              + RevertText.fate(preview.recoverableSeconds())
+              + ".";
+      return what + " @" + preview.snapshot() + "." + (keepAs == null ? lost : "");
+    }
+
+    private static List<String> lines(Session session, RevertedVm reverted, String snapshot) {
+      Vm vm = reverted.vm();
       List<String> lines = new ArrayList<>();
       lines.add(
           "vm %s: reverted to @%s in %s%s"
               .formatted(
-                  after.name(),
-                  point.snapshot(),
-                  Elapsed.human(Elapsed.since(start)),
-                  goesOn && after.problem() == null
-                      ? "; guest resumed"
-                      : runs(before) ? "; guest restarted" : ""));
-      lines.addAll(VmText.excluded("not reverted", after.excluded()));
-      if (after.problem() != null) {
-        lines.add("  warning: " + after.problem());
+                  vm.name(),
+                  snapshot,
+                  Elapsed.human(Duration.of(reverted.durationMicros(), ChronoUnit.MICROS)),
+                  switch (reverted.effect()) {
+                    case RESUME -> "; guest resumed";
+                    case RESTART -> "; guest restarted";
+                    case NONE, REFUSED -> "";
+                  }));
+      lines.addAll(VmText.excluded("not reverted", vm.excluded()));
+      if (vm.problem() != null) {
+        lines.add("  warning: " + vm.problem());
       }
-      if (!session.json()) {
-        now(session, inPools(after)).forEach(disk -> lines.addAll(LegacyNewFile.lines(disk)));
-        lines.addAll(left.lines());
-        lines.addAll(
-            VmStandstill.isInside(session, after)
-                ? VmStandstill.hint(after, point.snapshot())
-                : VmResume.hint(after, point.snapshot()));
+      reverted
+          .activeFiles()
+          .forEach((disk, file) -> lines.addAll(NewFile.lines(disk, PoolKind.VIRTUAL, file)));
+      lines.addAll(RevertText.recoverable(session, reverted.recoverable()));
+      if (reverted.resumable()) {
+        lines.add(resumeHint(reverted, snapshot));
       }
-      List<UUID> jobs = new ArrayList<>();
-      pools.forEach(pool -> jobs.addAll(LeftJobs.since(session, pool, known)));
-      session.answer(Shapes.vm(after).with("jobs", Shapes.ids(jobs)), lines);
-      session.also(LeftJobs.lines(session, LeftJobs.run(session, jobs, background)));
+      return lines;
     }
 
-    private static boolean runs(VmView vm) {
-      return Set.of(VmStatus.RUNNING, VmStatus.PAUSED, VmStatus.WAITING).contains(vm.status());
-    }
-
-    /// What would be lost; empty for nothing, and where the verb is refused anyway.
-    private String question(Session session, VmView vm, Point point, LeftBehind left) {
-      if (vm.status() == VmStatus.SAVED) {
-        return "";
+    private static String resumeHint(RevertedVm reverted, String snapshot) {
+      Vm vm = reverted.vm();
+      if (reverted.externalStorage()) {
+        return "  to resume the guest with its memory, start the VM, then run: varve vm revert %s@%s"
+            .formatted(vm.name(), snapshot);
       }
-      if (runs(vm)) {
-        return restart
-            ? "Resets the guest of %s and boots it from @%s.%s"
-                .formatted(vm.name(), point.snapshot(), lost(left))
-            : "";
-      }
-      boolean changed = now(session, inPools(vm)).stream().anyMatch(DiskView::changedSince);
-      return changed && keepAs == null
-          ? "Reverts the disks of %s to @%s.%s".formatted(vm.name(), point.snapshot(), lost(left))
-          : "";
-    }
-
-    private String lost(LeftBehind left) {
-      return keepAs == null ? " What was written since the last snapshot " + left.fate() + "." : "";
+      return "  boot the guest, or resume it with its memory: "
+          + (VmAddresses.isLibvirt(vm.address()) ? "" : "start QEMU with -incoming defer, then ")
+          + "varve vm resume "
+          + vm.name();
     }
   }
 }

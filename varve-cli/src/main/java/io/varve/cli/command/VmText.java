@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.pool.PoolKind;
+import io.varve.api.snapshot.KindOfSnapshot;
+import io.varve.api.snapshot.TakenSnapshot;
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDetails;
+import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
+import io.varve.api.vm.VmStatus;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.TreeLines;
-import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.model.VmDiskView;
-import io.varve.engine.model.VmSnapshotOutcome;
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmSnapshotView;
-import io.varve.engine.model.VmStatus;
-import io.varve.engine.model.VmView;
 import io.varve.ops.Enums;
-import java.nio.file.Path;
+import io.varve.ops.vm.VmAddresses;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -28,16 +31,31 @@ import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// What `varve vm` tells people.
+/// VMs as text.
 final class VmText {
-  /// Takes the place of a state in the tree.
-  private static final VmSnapshotView HERE =
-      new VmSnapshotView("", Instant.EPOCH, null, null, 0, List.of(), null, null, null, false);
+  /// A typical speed of storage.
+  private static final long BYTES_PER_SECOND = 200 << 20;
+
+  /// Stands for the VM's current state in the tree.
+  private static final VmSnapshot HERE =
+      new VmSnapshot(
+          "",
+          Instant.EPOCH,
+          null,
+          null,
+          0,
+          List.of(),
+          null,
+          null,
+          null,
+          false,
+          List.of(),
+          List.of());
 
   private VmText() {}
 
   /// A VM that was made known.
-  static List<String> added(VmView vm) {
+  static List<String> added(Vm vm) {
     List<String> lines = new ArrayList<>(lines(vm));
     if (vm.problem() != null) {
       lines.add("  it is registered although it cannot be reached now");
@@ -45,7 +63,7 @@ final class VmText {
     return lines;
   }
 
-  static List<String> lines(VmView vm) {
+  static List<String> lines(Vm vm) {
     Table facts = new Table(Column.left(""), Column.left(""));
     facts.row("address", vm.address());
     if (vm.program() != null) {
@@ -67,7 +85,7 @@ final class VmText {
       facts.row("snapshots", "none");
     }
     List<String> lines = new ArrayList<>();
-    lines.add("vm %s: %s".formatted(vm.name(), Shapes.word(vm.status())));
+    lines.add("vm %s: %s".formatted(vm.name(), Enums.word(vm.status())));
     lines.addAll(facts.forPeople("  "));
     Table disks = disks(vm);
     lines.addAll(disks.isEmpty() ? List.of() : disks.forPeople("  "));
@@ -87,41 +105,30 @@ final class VmText {
   static List<String> excluded(String what, List<ExcludedDisk> disks) {
     return disks.stream()
         .filter(ExcludedDisk::writable)
-        .map(disk -> "  " + what + ": " + disk.label())
+        .map(disk ->
+            "  "
+                + what
+                + ": "
+                + (disk.device() == null
+                    ? disk.source()
+                    : disk.device() + " (" + disk.source() + ")"))
         .toList();
   }
 
-  /// True if the VM has the disks that the snapshot's memory depends on, and no others.
-  static boolean isResumable(VmView vm, VmSnapshotView snapshot) {
-    return snapshot.memoryBytes() > 0
-        && snapshot.excluded().isEmpty()
-        && snapshot.detached().isEmpty()
-        && vm.excluded().stream().noneMatch(ExcludedDisk::affectsMemory);
-  }
-
-  /// Tells of devices with a frozen layer of a pool, as a VM has them that was started with an old
-  /// path.
-  ///
-  /// @param pools the folders of virtual storage
-  static List<String> oldPaths(VmView vm, List<Path> pools) {
-    List<String> lines = new ArrayList<>();
-    if (vm.problem() != null) {
-      // A verb that was cut short has disks to finish, and their layers are unknown until then.
-      return lines;
-    }
-    for (VmDiskView disk : vm.disks()) {
-      if (disk.disk() == null && pools.stream().anyMatch(disk.file()::startsWith)) {
-        if (VmAddress.isLibvirt(vm.address())
+  /// Lines for devices that name a frozen layer, as after a start with an old path.
+  static List<String> oldPaths(Vm vm, List<String> devices) {
+    boolean definitionOnly =
+        VmAddresses.isLibvirt(vm.address())
             && vm.status() != VmStatus.RUNNING
-            && vm.status() != VmStatus.PAUSED) {
-          lines.add(
-              "  %s does not name the active layer of a disk: run varve doctor"
-                  .formatted(disk.device()));
-          continue;
-        }
+            && vm.status() != VmStatus.PAUSED;
+    List<String> lines = new ArrayList<>();
+    for (String device : devices) {
+      if (definitionOnly) {
         lines.add(
-            "  %s has a snapshot open: the VM was started with an old path."
-                .formatted(disk.device()));
+            "  %s does not name the active layer of a disk: run varve doctor".formatted(device));
+      } else {
+        lines.add(
+            "  %s has a snapshot open: the VM was started with an old path.".formatted(device));
         lines.add(
             "    Shut it down, and start it with the file that 'varve disk path DISK' prints.");
       }
@@ -129,14 +136,14 @@ final class VmText {
     return lines;
   }
 
-  static Table disks(VmView vm) {
+  static Table disks(Vm vm) {
     Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.left("FILE"));
-    for (VmDiskView disk : vm.disks()) {
+    for (VmDisk disk : vm.disks()) {
       table.row(or(disk.device(), "-"), or(disk.disk(), "-"), disk.file());
     }
     for (ExcludedDisk disk : vm.excluded()) {
-      if (vm.disks().stream().noneMatch(listed -> listed.device().equals(disk.device()))) {
-        table.row(disk.device(), "-", disk.source());
+      if (vm.disks().stream().noneMatch(listed -> Objects.equals(listed.device(), disk.device()))) {
+        table.row(or(disk.device(), ""), "-", disk.source());
       }
     }
     return table;
@@ -147,25 +154,27 @@ final class VmText {
   }
 
   /// A snapshot of a VM.
-  ///
-  /// @param now its disks after it
-  static List<String> taken(VmSnapshotOutcome taken, VmSnapshotSpec spec, List<DiskView> now) {
+  static List<String> taken(TakenVmSnapshot taken) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "%s@%s: atomic snapshot of %s%s"
             .formatted(
                 taken.vm(),
                 taken.name(),
-                Count.of(now.size(), "disk"),
-                // libvirt does not tell how long a switch took.
-                taken.reached() == Consistency.OFF || taken.pause().isZero()
+                Count.of(taken.snapshots().size(), "disk"),
+                // libvirt does not report how long a switch took.
+                taken.reached() == Consistency.OFF || taken.pauseMicros() == 0
                     ? ""
-                    : "; guest paused for " + Elapsed.human(taken.pause())));
-    lines.add("  " + consistency(spec.asked(), taken.reached()));
+                    : "; guest paused for "
+                        + Elapsed.human(Duration.of(taken.pauseMicros(), ChronoUnit.MICROS))));
+    lines.add("  " + consistency(taken.asked(), taken.reached()));
     lines.addAll(excluded("not in the snapshot", taken.excluded()));
-
     taken.troubles().forEach(trouble -> lines.add("  warning: " + trouble));
-    now.forEach(disk -> lines.addAll(LegacyNewFile.lines(disk)));
+    for (TakenSnapshot disk : taken.snapshots()) {
+      PoolKind kind =
+          disk.snapshot().kind() == KindOfSnapshot.STORAGE ? PoolKind.VIRTUAL : PoolKind.EXTERNAL;
+      lines.addAll(NewFile.lines(disk.snapshot().disk(), kind, disk.diskFile()));
+    }
     return lines;
   }
 
@@ -192,7 +201,8 @@ final class VmText {
   }
 
   /// The states that a VM can go back to, as a tree that ends in "you are here".
-  static List<String> snapshots(Session session, VmView vm) {
+  static List<String> snapshots(Session session, VmDetails details) {
+    Vm vm = details.vm();
     if (vm.snapshots().isEmpty()) {
       return List.of();
     }
@@ -203,20 +213,21 @@ final class VmText {
             Column.left("STATE"),
             Column.right("MEMORY"),
             Column.left("RESTORE WITH"));
-    boolean inside = VmStandstill.isInside(session, vm);
+    // On external storage, the revert itself restores the memory.
+    List<String> resumable = details.externalStorage() ? List.of() : details.resumableSnapshots();
     tree(vm, session.unicode())
-        .forEach(line -> row(session, table, line, !inside && isResumable(vm, line.node())));
+        .forEach(line -> row(session, table, line, resumable.contains(line.node().name())));
     List<String> lines = new ArrayList<>(session.table(table, "  "));
-    lines.addAll(differences(vm, VmSnapshotView::excluded, "is not part of"));
-    lines.addAll(differences(vm, VmSnapshotView::detached, "is no longer attached, but part of"));
+    lines.addAll(differences(vm, VmSnapshot::excludedDisks, "is not part of"));
+    lines.addAll(differences(vm, VmSnapshot::detachedDisks, "is no longer attached, but part of"));
     return lines;
   }
 
   /// One line for each disk, however many snapshots it concerns.
   private static List<String> differences(
-      VmView vm, Function<VmSnapshotView, List<String>> disks, String relation) {
+      Vm vm, Function<VmSnapshot, List<String>> disks, String relation) {
     Map<String, List<String>> snapshots = new LinkedHashMap<>();
-    for (VmSnapshotView snapshot : vm.snapshots()) {
+    for (VmSnapshot snapshot : vm.snapshots()) {
       disks
           .apply(snapshot)
           .forEach(disk ->
@@ -235,22 +246,21 @@ final class VmText {
     return lines;
   }
 
-  static List<TreeLines.Line<VmSnapshotView>> tree(VmView vm, boolean unicode) {
-    Map<String, List<VmSnapshotView>> above = new HashMap<>();
-    for (VmSnapshotView state : vm.snapshots()) {
+  static List<TreeLines.Line<VmSnapshot>> tree(Vm vm, boolean unicode) {
+    Map<String, List<VmSnapshot>> above = new HashMap<>();
+    for (VmSnapshot state : vm.snapshots()) {
       above.computeIfAbsent(or(state.parent(), ""), _ -> new ArrayList<>()).add(state);
     }
-    List<VmSnapshotView> roots = new ArrayList<>(above.getOrDefault("", List.of()));
-    if (vm.snapshots().stream().noneMatch(VmSnapshotView::current)) {
+    List<VmSnapshot> roots = new ArrayList<>(above.getOrDefault("", List.of()));
+    if (vm.snapshots().stream().noneMatch(VmSnapshot::current)) {
       roots.add(HERE);
     }
     return new TreeLines(unicode).of(roots, state -> above(state, above));
   }
 
   /// The VM itself comes after the states that stand on the same.
-  private static List<VmSnapshotView> above(
-      VmSnapshotView state, Map<String, List<VmSnapshotView>> above) {
-    List<VmSnapshotView> next = new ArrayList<>();
+  private static List<VmSnapshot> above(VmSnapshot state, Map<String, List<VmSnapshot>> above) {
+    List<VmSnapshot> next = new ArrayList<>();
     if (state != HERE && state.problem() == null) {
       next.addAll(above.getOrDefault(state.name(), List.of()));
     }
@@ -261,8 +271,8 @@ final class VmText {
   }
 
   private static void row(
-      Session session, Table table, TreeLines.Line<VmSnapshotView> line, boolean resumable) {
-    VmSnapshotView state = line.node();
+      Session session, Table table, TreeLines.Line<VmSnapshot> line, boolean resumable) {
+    VmSnapshot state = line.node();
     if (state == HERE) {
       table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "");
       return;
@@ -280,15 +290,21 @@ final class VmText {
     return resumable ? "vm revert, then vm resume or a boot" : "vm revert";
   }
 
-  /// What is noted of the state that the snapshot of a disk belongs to.
-  static String state(VmSnapshot state) {
+  /// The consistency of the VM snapshot that a disk's snapshot belongs to.
+  static String state(VmSnapshot snapshot) {
     return consistency(
-        Enums.convert(Objects.requireNonNull(state.asked()), Consistency.class),
-        Enums.convert(Objects.requireNonNull(state.reached()), Consistency.class));
+        Objects.requireNonNull(snapshot.asked()), Objects.requireNonNull(snapshot.reached()));
   }
 
-  static String state(VmSnapshotView state) {
-    return consistency(
-        Objects.requireNonNull(state.asked()), Objects.requireNonNull(state.reached()));
+  /// Announces that a guest will be paused while this much memory is copied, if any is.
+  static void announcePause(Session session, String vm, long bytes) {
+    if (bytes > 0) {
+      session.note(pause(vm, session.size(bytes), bytes));
+    }
+  }
+
+  static String pause(String vm, String size, long bytes) {
+    return "the guest of %s is paused while its memory is copied: at most %s, about %s at 200 MiB/s"
+        .formatted(vm, size, Elapsed.human(Duration.ofMillis(bytes * 1000 / BYTES_PER_SECOND)));
   }
 }

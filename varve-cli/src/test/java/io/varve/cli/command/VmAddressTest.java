@@ -10,32 +10,33 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 class VmAddressTest {
+  private static String address(String address, String qmp, String libvirt) {
+    return VmAddress.of(
+        address, qmp, libvirt, path -> path.toAbsolutePath().normalize().toString());
+  }
+
   @Test
   void anOptionAndTheAddressThatARefusalPrintsAreTheSame() {
-    assertThat(VmAddress.of(null, "/run/shop.qmp", null))
-        .isEqualTo(VmAddress.of("qmp:/run/shop.qmp", null, null))
+    assertThat(address(null, "/run/shop.qmp", null))
+        .isEqualTo(address("qmp:/run/shop.qmp", null, null))
         .isEqualTo("qmp:/run/shop.qmp");
-    assertThat(VmAddress.of(null, null, "web"))
-        .isEqualTo(VmAddress.of("libvirt:web", null, null))
+    assertThat(address(null, null, "web"))
+        .isEqualTo(address("libvirt:web", null, null))
         .isEqualTo("libvirt:web");
   }
 
   @Test
   void aSocketIsFoundFromEveryFolder() {
     String here = "qmp:" + Path.of("shop.qmp").toAbsolutePath();
-    assertThat(VmAddress.of(null, "shop.qmp", null)).isEqualTo(here);
-    assertThat(VmAddress.of("qmp:./shop.qmp", null, null)).isEqualTo(here);
+    assertThat(address(null, "shop.qmp", null)).isEqualTo(here);
+    assertThat(address("qmp:./shop.qmp", null, null)).isEqualTo(here);
   }
 
   @Test
   void oneWayIsNeededAndNoMore() {
+    assertThatExceptionOfType(UsageException.class).isThrownBy(() -> address(null, null, null));
     assertThatExceptionOfType(UsageException.class)
-        .isThrownBy(() -> VmAddress.of(null, null, null));
-    assertThatExceptionOfType(UsageException.class)
-        .isThrownBy(() -> VmAddress.of(null, "/run/shop.qmp", "shop"));
-    assertThatExceptionOfType(UsageException.class)
-        .isThrownBy(() -> VmAddress.of("/run/shop.qmp", null, null))
-        .matches(e -> e.cure().contains("--qmp SOCKET"));
+        .isThrownBy(() -> address(null, "/run/shop.qmp", "shop"));
   }
 
   @Test

@@ -3,15 +3,18 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.model.Consistency;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.model.VmDiskView;
-import io.varve.engine.model.VmSnapshotOutcome;
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmSnapshotView;
-import io.varve.engine.model.VmStatus;
-import io.varve.engine.model.VmView;
+import io.varve.api.snapshot.TakenSnapshot;
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDisk;
+import io.varve.api.vm.VmSnapshot;
+import io.varve.api.vm.VmStatus;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.SpaceView;
+import io.varve.ops.snapshot.SnapshotResults;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +23,27 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class VmTextTest {
-  private static final DiskView SHOP = Views.disk("shop", 1, "monday");
+  private static final TakenSnapshot SHOP =
+      new TakenSnapshot(
+          SnapshotResults.snapshot(
+              new SnapshotView(
+                  Views.id("monday"),
+                  "main/shop",
+                  "monday",
+                  SnapshotKind.STORAGE,
+                  null,
+                  false,
+                  Views.TIME,
+                  null,
+                  true,
+                  true,
+                  0,
+                  Path.of("/srv/varve/layers/monday.qcow2"),
+                  List.of(),
+                  1,
+                  SpaceView.NONE)),
+          "/srv/varve/layers/shop.qcow2",
+          null);
 
   private static List<String> taken(boolean quiesce, Consistency reached, List<String> left) {
     return taken(quiesce, reached, left, Duration.ofMillis(12));
@@ -28,19 +51,17 @@ class VmTextTest {
 
   private static List<String> taken(
       boolean quiesce, Consistency reached, List<String> left, Duration pause) {
-    VmSnapshotOutcome outcome =
-        new VmSnapshotOutcome(
+    return VmText.taken(
+        new TakenVmSnapshot(
             "web",
             "monday",
-            List.of(),
-            left,
+            quiesce ? Consistency.QUIESCED : Consistency.CRASH,
             reached,
-            pause,
-            List.of(),
-            left.stream()
-                .map(device -> new ExcludedDisk(device, "file /" + device, true))
-                .toList());
-    return VmText.taken(outcome, new VmSnapshotSpec(quiesce, false), List.of(SHOP));
+            pause.toNanos() / 1000,
+            List.of(SHOP),
+            left,
+            left.stream().map(device -> new ExcludedDisk(device, "file /" + device, true)).toList(),
+            List.of()));
   }
 
   @Test
@@ -70,34 +91,36 @@ class VmTextTest {
 
   @Test
   void aVmThatWasStartedWithAnOldPathIsTold() {
-    assertThat(VmText.oldPaths(withOldPath(null), List.of(Path.of("/srv/varve"))))
+    Vm vm =
+        new Vm(
+            "web",
+            "qmp:/run/web.qmp",
+            VmStatus.RUNNING,
+            null,
+            List.of(),
+            List.of(),
+            List.of(),
+            null,
+            null);
+    assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
         .first()
         .asString()
         .contains("vda has a snapshot open");
-    assertThat(VmText.oldPaths(withOldPath("a verb was cut short"), List.of(Path.of("/srv/varve"))))
-        .isEmpty();
   }
 
-  private static VmView withOldPath(@Nullable String problem) {
-    return new VmView(
-        "web",
-        "qmp:/run/web.qmp",
-        VmStatus.RUNNING,
-        "QEMU 10.0.2",
-        List.of(
-            new VmDiskView("vda", Path.of("/srv/varve/layers/old.qcow2"), null),
-            new VmDiskView("vdb", Path.of("/srv/varve/layers/now.qcow2"), "main/a"),
-            new VmDiskView("vdc", Path.of("/images/other.qcow2"), null)),
-        List.of(),
-        problem,
-        null);
+  @Test
+  void thePauseFollowsFromTheSizeOfTheMemory() {
+    assertThat(VmText.pause("shop", "4.0 GiB", 4L << 30))
+        .isEqualTo(
+            "the guest of shop is paused while its memory is copied: at most 4.0 GiB, about 20.5 s"
+                + " at 200 MiB/s");
   }
 
   @Test
   void theStatesAreATreeThatEndsInYouAreHere() throws Exception {
-    VmView vm =
-        new VmView(
+    Vm vm =
+        new Vm(
             "web",
             "qmp:/run/web.qmp",
             VmStatus.OFF,
@@ -105,26 +128,39 @@ class VmTextTest {
             List.of(),
             List.of(
                 state("one", null, true), state("two", "one", false), state("three", "two", false)),
+            List.of(),
             null,
             null);
     assertThat(VmText.tree(vm, false).stream().map(line -> line.marks() + line.node().name()))
         .containsExactly("one", "|- two", "|  `- three", "`- ");
   }
 
-  private static VmSnapshotView state(String name, @Nullable String parent, boolean current) {
-    return new VmSnapshotView(
-        name, Instant.EPOCH, null, null, 0, List.of(), null, null, parent, current);
+  private static VmSnapshot state(String name, @Nullable String parent, boolean current) {
+    return new VmSnapshot(
+        name,
+        Instant.EPOCH,
+        null,
+        null,
+        0,
+        List.of(),
+        null,
+        null,
+        parent,
+        current,
+        List.of(),
+        List.of());
   }
 
   @Test
   void aVmThatCannotBeReachedHasAProblemWithItsCure() {
-    VmView vm =
-        new VmView(
+    Vm vm =
+        new Vm(
             "web",
             "qmp:/run/web.qmp",
             VmStatus.UNREACHABLE,
             null,
-            List.of(new VmDiskView("", Path.of("/srv/a.qcow2"), "main/a")),
+            List.of(new VmDisk(null, "/srv/a.qcow2", "main/a")),
+            List.of(),
             List.of(),
             "no VM listens there",
             "Start it.");

@@ -17,9 +17,11 @@ import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
 import io.varve.ops.token.TokenHandlers;
+import io.varve.ops.vm.VmHandlers;
 
 /// The packages of handlers. Each is loaded on first use, so a command loads only its own.
 enum Feature {
+  VM,
   CLONE,
   DATA,
   DISK,
@@ -38,6 +40,7 @@ enum Feature {
 
   void register(Handlers handlers) {
     switch (this) {
+      case VM -> VmHandlers.register(handlers);
       case CLONE -> CloneHandlers.register(handlers);
       case DATA -> DataHandlers.register(handlers);
       case DISK -> DiskHandlers.register(handlers);

@@ -8,6 +8,7 @@ import io.varve.api.doctor.Adoption;
 import io.varve.engine.model.AdoptReport;
 import io.varve.engine.model.AdoptSpec;
 import io.varve.ops.OperationContext;
+import io.varve.ops.disk.Target;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,8 +19,7 @@ final class Adoptions {
   private Adoptions() {}
 
   static Adoption adopt(AdoptDisk request, OperationContext context) {
-    Target target = Target.of(context.varve(), request.pool(), request.name());
-    context.concerns(target.pool());
+    Target target = Target.of(context, request.pool(), request.name());
     List<AdoptSpec.Top> tops = new ArrayList<>();
     tops.add(new AdoptSpec.Top(target.name(), Path.of(request.file()).normalize()));
     request.also().forEach(each -> tops.add(other(each, target.pool())));

@@ -36,7 +36,7 @@ public final class LibvirtWarnings {
     varve.vms().layerCounts().stream()
         .filter(each -> covers(subject, each.vm(), each.disk()))
         .forEach(each -> warnings.add(text(each)));
-    List<String> external = VmResults.externalPools(varve);
+    List<String> external = VmResults.externalPools(varve.pools().list());
     for (VmView vm : external.isEmpty() ? List.<VmView>of() : varve.vms().list()) {
       if (VmAddresses.isLibvirt(vm.address())
           && VmResults.disksInPools(vm).stream()

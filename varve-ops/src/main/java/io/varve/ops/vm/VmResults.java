@@ -7,7 +7,6 @@ import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
-import io.varve.engine.Varve;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
@@ -70,10 +69,30 @@ public final class VmResults {
   }
 
   /// The names of the pools on external storage.
-  static List<String> externalPools(Varve varve) {
-    return varve.pools().list().stream()
+  static List<String> externalPools(List<PoolView> pools) {
+    return pools.stream()
         .filter(pool -> pool.kind() == io.varve.engine.model.PoolKind.EXTERNAL)
         .map(PoolView::name)
+        .toList();
+  }
+
+  /// True if a QEMU process has the VM's disks open.
+  static boolean isActive(VmView vm) {
+    return switch (vm.status()) {
+      case RUNNING, PAUSED, WAITING -> true;
+      case OFF, UNREACHABLE, SAVED -> false;
+    };
+  }
+
+  /// The snapshots with memory that was saved with exactly the disks that the VM has now.
+  static List<String> resumableSnapshots(VmView vm) {
+    if (vm.excluded().stream().anyMatch(disk -> disk.affectsMemory())) {
+      return List.of();
+    }
+    return vm.snapshots().stream()
+        .filter(each ->
+            each.memoryBytes() > 0 && each.excluded().isEmpty() && each.detached().isEmpty())
+        .map(VmSnapshotView::name)
         .toList();
   }
 

@@ -3,16 +3,18 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.cli.text.Json;
-import io.varve.engine.model.DeleteOutcome;
+import io.varve.api.disk.Deletion;
+import io.varve.api.disk.DeletionOutcome;
+import io.varve.ops.disk.DiskResults;
+import io.varve.ops.json.ApiJson;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/// The shapes are a promise: what changes here breaks scripts.
-class ShapesTest {
+/// Scripts depend on these fields.
+class ResultJsonTest {
   @Test
   void aDisk() {
-    assertThat(Json.of(Shapes.disk(Views.disk("shop", 3, "tuesday"))))
+    assertThat(ApiJson.indented(DiskResults.disk(Views.disk("shop", 3, "tuesday"))))
         .isEqualToIgnoringNewLines(
             """
             {
@@ -43,9 +45,10 @@ class ShapesTest {
 
   @Test
   void aDeletion() {
-    DeleteOutcome outcome =
-        new DeleteOutcome(
-            DeleteOutcome.How.FREED_IN_FILE,
+    Deletion deletion =
+        new Deletion(
+            "main/shop@monday",
+            DeletionOutcome.FREED_IN_FILE,
             0,
             0,
             4096,
@@ -53,8 +56,10 @@ class ShapesTest {
             true,
             0,
             List.of(),
-            List.of("a note"));
-    assertThat(Json.of(Shapes.deletion("main/shop@monday", outcome)))
+            List.of("a note"),
+            null,
+            List.of("main/shop@monday"));
+    assertThat(ApiJson.indented(deletion))
         .isEqualToIgnoringNewLines(
             """
             {
@@ -68,7 +73,8 @@ class ShapesTest {
               "collectedLayers" : 0,
               "jobs" : [ ],
               "notes" : [ "a note" ],
-              "until" : null
+              "until" : null,
+              "names" : [ "main/shop@monday" ]
             }\
             """);
   }

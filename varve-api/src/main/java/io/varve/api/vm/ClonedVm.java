@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import io.varve.api.disk.DiskCopy;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A new VM.")
+public record ClonedVm(
+    @Doc("Its name.") String name,
+    @Doc("How it is reached; null for plain QEMU, which has no stored definition.")
+        @Nullable String address,
+    @Doc("Its disks.") List<DiskCopy> disks,
+    @Doc("Other files that were copied for it, such as UEFI variables.") List<String> files,
+    @Doc("Writable devices of the original that it does not have.") List<String> left,
+    @Doc("How its definition differs from the original's.") List<DefinitionChange> changes,
+    @Doc("True if it gets its disks from the server, like the original.") boolean served,
+    @Doc("Steps that failed without harm to the clone.") List<String> warnings,
+    @Doc("For plain QEMU, the QMP socket at which it is registered.")
+        @Nullable String monitorSocket) {}

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("The VMs that were created.")
+public record ClonedVms(@Doc("The clones.") List<ClonedVm> clones) {}

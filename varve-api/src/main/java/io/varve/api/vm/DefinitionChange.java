@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+
+@Doc("A part of a VM's definition that a clone does not simply inherit.")
+public record DefinitionChange(
+    @Doc("What happened to it.") DefinitionChangeKind kind,
+    @Doc("What it is, such as `disk vdb`.") String item,
+    @Doc("The new value, or the reason.") String detail) {}

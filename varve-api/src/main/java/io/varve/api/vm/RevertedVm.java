@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import io.varve.api.job.Job;
+import io.varve.api.snapshot.DeletedSnapshot;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+@Doc("A VM after a revert.")
+public record RevertedVm(
+    @JsonUnwrapped Vm vm,
+    @Doc("The merge jobs that the revert queued.") List<UUID> jobs,
+    @Doc("The jobs that were run or queued, in their current state.") List<Job> jobResults,
+    @Doc("What happened to the guest.") VmRevertEffect effect,
+    @Doc("True if the guest is not running and can be resumed from the snapshot's memory.")
+        boolean resumable,
+    @Doc("True if the VM has a disk on external storage.") boolean externalStorage,
+    @Doc("The new active layer of each disk on virtual storage, by address.")
+        Map<String, String> activeFiles,
+    @Doc("The previous state, if the pools have a grace period.") List<DeletedSnapshot> recoverable,
+    @Doc("How long the revert took, without its jobs.") long durationMicros) {}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Takes an atomic snapshot of all disks of a VM.")
+public record SnapshotVm(
+    @Doc("The VM.") String vm,
+    @Doc("The snapshot's name on each disk.") String name,
+    @Doc("Flush and freeze the file systems through the guest agent.") boolean quiesce,
+    @Doc("How long the guest may take to freeze; requires `quiesce`.")
+        @Nullable String freezeTimeout,
+    @Doc("Also save the guest's memory.") boolean memory,
+    @Doc("When upkeep deletes it, such as `72h` or `2026-12-31`.") @Nullable String expires,
+    @Doc("A one-line description.") @Nullable String description) {}

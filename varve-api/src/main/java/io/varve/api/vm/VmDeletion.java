@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import io.varve.api.disk.DeletionReport;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("What deleting a VM, or one of its snapshots, did.")
+public record VmDeletion(
+    @Doc("The VM.") String vm,
+    @Doc("The snapshot, or null for the whole VM.") @Nullable String snapshot,
+    @JsonUnwrapped DeletionReport report,
+    @Doc("What was not deleted.") List<ExcludedDisk> excluded,
+    @Doc("The command that deletes the libvirt definition, if that was kept.")
+        @Nullable String undefineCommand) {}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import io.varve.api.disk.DiskDeletionPreview;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("What deleting a VM, or one of its snapshots, would do.")
+public record VmDeletionPreview(
+    @Doc("The VM.") String vm,
+    @Doc("The snapshot, or null for the whole VM.") @Nullable String snapshot,
+    @Doc("The effect on each disk.") List<DiskDeletionPreview> previews,
+    @Doc("What would not be deleted.") List<ExcludedDisk> excluded,
+    @Doc("Saved memory that would be deleted.") long memoryBytes,
+    @Doc("True if a disk on virtual storage would get no grace period.") boolean withoutGrace) {}

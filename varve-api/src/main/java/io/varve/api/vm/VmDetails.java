@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("A VM with what its storage allows.")
+public record VmDetails(
+    @JsonUnwrapped Vm vm,
+    @Doc("True if it has a disk on external storage, where a revert restores the memory.")
+        boolean externalStorage,
+    @Doc("Snapshots whose memory fits the VM's current disks.") List<String> resumableSnapshots,
+    @Doc("Devices that name a file of a pool which is not the active layer of a disk.")
+        List<String> outdatedDevices,
+    @Doc(
+            "Memory that is copied with the guest paused if a snapshot saves it; 0 if the "
+                + "guest keeps running.")
+        long memoryPauseBytes) {}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+
+/// The operations on VMs.
+public final class VmOperations {
+  private static final String VM = "/vms/{vm}";
+  private static final String SNAPSHOT_PATH = VM + "/snapshots/{snapshot}";
+
+  public static final Operation<ListVms, VmList> LIST =
+      Operation.get("listVms", "/vms", ListVms.class)
+          .requires(Permission.VIEW, "Lists the registered VMs")
+          .returns(VmList.class);
+
+  public static final Operation<AddVm, Vm> ADD =
+      Operation.post("addVm", "/vms", AddVm.class)
+          .requires(Permission.ADMINISTER, "Registers a VM")
+          .creates()
+          .returns(Vm.class);
+
+  public static final Operation<VmRequest, VmDetails> SHOW =
+      Operation.get("showVm", VM, VmRequest.class)
+          .requires(Permission.VIEW, "Shows the status, disks and snapshots of a VM")
+          .returns(VmDetails.class);
+
+  /// Only an administrator could register it again.
+  public static final Operation<VmRequest, RemovedVm> REMOVE =
+      Operation.delete("removeVm", VM, VmRequest.class)
+          .requires(Permission.ADMINISTER, "Unregisters a VM and keeps its disks")
+          .returns(RemovedVm.class);
+
+  public static final Operation<SnapshotVm, TakenVmSnapshot> SNAPSHOT =
+      Operation.post("snapshotVm", VM + "/snapshots", SnapshotVm.class)
+          .requires(Permission.OPERATE, "Takes an atomic snapshot of all disks of a VM")
+          .creates()
+          .returns(TakenVmSnapshot.class);
+
+  public static final Operation<RevertVm, RevertedVm> REVERT =
+      Operation.post("revertVm", SNAPSHOT_PATH + "/revert", RevertVm.class)
+          .requires(Permission.OPERATE, "Reverts the disks of a VM to a snapshot")
+          .returns(RevertedVm.class);
+
+  public static final Operation<RevertVm, VmRevertPreview> PREVIEW_REVERT =
+      Operation.post("previewVmRevert", SNAPSHOT_PATH + "/revert", RevertVm.class)
+          .requires(Permission.VIEW, "Shows what reverting a VM would do")
+          .when("dryRun")
+          .returns(VmRevertPreview.class);
+
+  public static final Operation<VmRequest, Vm> RESUME =
+      Operation.post("resumeVm", VM + "/resume", VmRequest.class)
+          .requires(Permission.OPERATE, "Resumes a guest from the memory of its current snapshot")
+          .returns(Vm.class);
+
+  public static final Operation<CloneVm, ClonedVms> CLONE_SNAPSHOT =
+      Operation.post("cloneVm", SNAPSHOT_PATH + "/clones", CloneVm.class)
+          .requires(Permission.OPERATE, "Creates VMs from a snapshot of a VM")
+          .creates()
+          .returns(ClonedVms.class);
+
+  public static final Operation<CloneVm, ClonedVms> CLONE =
+      Operation.post("cloneCurrentVm", VM + "/clones", CloneVm.class)
+          .requires(Permission.OPERATE, "Creates VMs from the current state of a VM")
+          .creates()
+          .returns(ClonedVms.class);
+
+  public static final Operation<DeleteVm, VmDeletion> DELETE =
+      Operation.delete("deleteVm", VM + "/disks", DeleteVm.class)
+          .requires(Permission.OPERATE, "Deletes a VM that is off, with its disks")
+          .returns(VmDeletion.class);
+
+  public static final Operation<DeleteVm, VmDeletionPreview> PREVIEW_DELETE =
+      Operation.delete("previewVmDeletion", VM + "/disks", DeleteVm.class)
+          .requires(Permission.VIEW, "Shows what deleting a VM would free")
+          .when("dryRun")
+          .returns(VmDeletionPreview.class);
+
+  public static final Operation<DeleteVmSnapshot, VmDeletion> DELETE_SNAPSHOT =
+      Operation.delete("deleteVmSnapshot", SNAPSHOT_PATH, DeleteVmSnapshot.class)
+          .requires(Permission.OPERATE, "Deletes a snapshot from all disks of a VM")
+          .returns(VmDeletion.class);
+
+  public static final Operation<DeleteVmSnapshot, VmDeletionPreview> PREVIEW_DELETE_SNAPSHOT =
+      Operation.delete("previewVmSnapshotDeletion", SNAPSHOT_PATH, DeleteVmSnapshot.class)
+          .requires(Permission.VIEW, "Shows what deleting a snapshot of a VM would free")
+          .when("dryRun")
+          .returns(VmDeletionPreview.class);
+
+  private VmOperations() {}
+}

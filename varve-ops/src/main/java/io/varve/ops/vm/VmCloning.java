@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.api.export.AttachDisk;
+import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.ClonedVm;
+import io.varve.api.vm.ClonedVms;
+import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.DefinitionChangeKind;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.CloneOutcome;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmCloneOutcome;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import io.varve.ops.clone.CloneNames;
+import io.varve.ops.disk.DiskResults;
+import io.varve.ops.dispatch.Problems;
+import io.varve.ops.export.ExportHandlers;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Creates VMs from another VM.
+final class VmCloning {
+  private VmCloning() {}
+
+  static ClonedVms create(CloneVm request, OperationContext context) {
+    List<String> names =
+        CloneNames.of(request.name(), Objects.requireNonNullElse(request.count(), 1));
+    List<ClonedVm> clones = new ArrayList<>();
+    for (VmCloneOutcome clone :
+        context.varve().vms().clone(request.vm(), request.snapshot(), names, request.full())) {
+      clone.disks().forEach(each -> context.concerns(each.disk().pool()));
+      List<String> warnings = new ArrayList<>(clone.warnings());
+      boolean served = clone.served() && clone.address() != null && serve(clone, context, warnings);
+      clones.add(
+          new ClonedVm(
+              clone.name(),
+              clone.address(),
+              clone.disks().stream().map(DiskResults::copy).toList(),
+              clone.files().stream().map(Path::toString).toList(),
+              clone.left(),
+              clone.changes().stream().map(VmCloning::change).toList(),
+              served,
+              warnings,
+              clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null));
+    }
+    return new ClonedVms(clones);
+  }
+
+  private static DefinitionChange change(VmCloneChange change) {
+    return new DefinitionChange(
+        Enums.convert(change.kind(), DefinitionChangeKind.class), change.item(), change.detail());
+  }
+
+  /// The clone of a served VM is served too. If that fails, it still works with its files.
+  private static boolean serve(
+      VmCloneOutcome clone, OperationContext context, List<String> warnings) {
+    boolean all = true;
+    for (CloneOutcome made : clone.disks()) {
+      String disk = made.disk().address();
+      try {
+        ExportHandlers.attach(new AttachDisk(disk, clone.name(), false), context);
+      } catch (IOException | VarveException | ApiException e) {
+        all = false;
+        warnings.add(
+            "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s"
+                .formatted(
+                    disk, Problems.of(e).detail(), ShellWord.of(disk), ShellWord.of(clone.name())));
+      }
+    }
+    return all;
+  }
+
+  /// Null if the clone was not registered.
+  private static @Nullable String monitorSocket(Varve varve, String name) {
+    try {
+      String address = varve.vms().show(name).address();
+      return address.startsWith(VmAddresses.QMP)
+          ? address.substring(VmAddresses.QMP.length())
+          : null;
+    } catch (NotFoundException _) {
+      return null;
+    }
+  }
+}

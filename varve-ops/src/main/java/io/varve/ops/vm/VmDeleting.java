@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.disk.DiskDeletionPreview;
+import io.varve.api.vm.DeleteVm;
+import io.varve.api.vm.DeleteVmSnapshot;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.api.vm.VmDeletion;
+import io.varve.api.vm.VmDeletionPreview;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Vms;
+import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.PoolKind;
+/// One delete of a VM or of one of its snapshots, or its preview.
+///
+/// @param snapshot null for the whole VM
+/// @param grace null for the pools' settings
+import io.varve.engine.model.VmDeleteSpec;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.model.VmView;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.disk.Deletions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+record VmDeleting(
+    OperationContext context,
+    String vm,
+    @Nullable String snapshot,
+    @Nullable Duration grace,
+    boolean background,
+    boolean undefine) {
+
+  VmDeleting {
+    Deletions.refusePatterns(vm, snapshot);
+  }
+
+  static VmDeleting of(DeleteVm request, OperationContext context) {
+    return new VmDeleting(
+        context,
+        request.vm(),
+        null,
+        Deletions.grace(request.grace()),
+        request.background(),
+        request.undefine());
+  }
+
+  static VmDeleting of(DeleteVmSnapshot request, OperationContext context) {
+    return new VmDeleting(
+        context,
+        request.vm(),
+        request.snapshot(),
+        Deletions.grace(request.grace()),
+        request.background(),
+        false);
+  }
+
+  VmDeletionPreview preview() {
+    Vms vms = context.varve().vms();
+    Map<DiskAddress, DeletePreview> previews =
+        snapshot == null ? vms.previewDelete(vm) : vms.previewDelete(vm, snapshot);
+    List<DiskDeletionPreview> disks = new ArrayList<>();
+    previews.forEach((disk, each) ->
+        disks.add(new DiskDeletionPreview(Deletions.preview(each), disk.toString())));
+    List<String> pools = disks.stream().map(disk -> Addresses.pool(disk.disk())).toList();
+    VmView view = vms.show(vm);
+    return new VmDeletionPreview(
+        vm,
+        snapshot,
+        disks,
+        kept(view),
+        snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
+        context.varve().pools().list().stream()
+            .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
+            .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()));
+  }
+
+  VmDeletion run() {
+    Vms vms = context.varve().vms();
+    VmView before = VmHandlers.audited(vms.show(vm), context);
+    Map<DiskAddress, DeleteOutcome> outcomes =
+        snapshot == null
+            ? vms.delete(vm, new VmDeleteSpec(grace, undefine))
+            : vms.delete(vm, snapshot, grace);
+    List<Deletions.Deleted> deleted = new ArrayList<>();
+    outcomes.forEach((disk, outcome) ->
+        deleted.add(
+            new Deletions.Deleted(
+                List.of(disk + (snapshot == null ? "" : "@" + snapshot)), outcome)));
+    boolean stillDefined =
+        snapshot == null
+            && !undefine
+            && VmAddresses.isLibvirt(before.address())
+            && before.program() != null;
+    return new VmDeletion(
+        vm,
+        snapshot,
+        Deletions.finish(
+            context, deleted, background, snapshot == null ? List.of() : outcomes.keySet()),
+        kept(before),
+        stillDefined
+            ? VmAddresses.virsh(
+                before.address(), "undefine --snapshots-metadata --managed-save --nvram")
+            : null);
+  }
+
+  private Stream<VmSnapshotView> snapshots(VmView view) {
+    return view.snapshots().stream()
+        .filter(each -> snapshot == null || each.name().equals(snapshot));
+  }
+
+  /// The parts of the VM, or of its snapshot, that the delete leaves.
+  private List<ExcludedDisk> kept(VmView view) {
+    if (snapshot == null) {
+      return VmResults.excluded(view.excluded());
+    }
+    return snapshots(view)
+        .flatMap(each -> each.detached().stream())
+        .map(disk ->
+            new ExcludedDisk(
+                null, disk + "@" + snapshot + ", whose disk the VM no longer has", true))
+        .toList();
+  }
+}

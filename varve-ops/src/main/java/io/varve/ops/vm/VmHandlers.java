@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.vm.AddVm;
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.ListVms;
+import io.varve.api.vm.RemovedVm;
+import io.varve.api.vm.SnapshotVm;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDetails;
+import io.varve.api.vm.VmList;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
+import io.varve.engine.Varve;
+import io.varve.engine.model.PoolKind;
+/// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Page;
+import io.varve.ops.snapshot.Remarks;
+import io.varve.ops.snapshot.SnapshotResults;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+
+public final class VmHandlers {
+  private VmHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(VmOperations.LIST, VmHandlers::list);
+    handlers.add(VmOperations.ADD, VmHandlers::add);
+    handlers.add(VmOperations.SHOW, VmHandlers::show);
+    handlers.add(VmOperations.REMOVE, VmHandlers::remove);
+    handlers.add(VmOperations.SNAPSHOT, VmHandlers::snapshot);
+    handlers.add(VmOperations.RESUME, VmHandlers::resume);
+    handlers.add(VmOperations.REVERT, (q, context) -> new VmReverts(q, context).run());
+    handlers.add(VmOperations.PREVIEW_REVERT, (q, context) -> new VmReverts(q, context).preview());
+    handlers.add(VmOperations.CLONE, VmCloning::create);
+    handlers.add(VmOperations.CLONE_SNAPSHOT, VmCloning::create);
+    handlers.add(VmOperations.DELETE, (q, context) -> VmDeleting.of(q, context).run());
+    handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
+    handlers.add(VmOperations.DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).run());
+    handlers.add(
+        VmOperations.PREVIEW_DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).preview());
+  }
+
+  /// Names the VM's pools in the audit record.
+  static VmView audited(VmView vm, OperationContext context) {
+    VmResults.pools(vm).forEach(context::concerns);
+    return vm;
+  }
+
+  private static VmList list(ListVms request, OperationContext context) {
+    NameFilter filter = new NameFilter(request.match());
+    List<Vm> vms =
+        context.varve().vms().list().stream()
+            .map(VmResults::of)
+            .filter(vm -> filter.matches(vm.name()))
+            .filter(vm -> request.status() == null || vm.status() == request.status())
+            .toList();
+    Page<Vm> page = Page.of(vms, request.limit(), request.offset());
+    return new VmList(page.items(), page.total());
+  }
+
+  private static Vm add(AddVm request, OperationContext context) {
+    String address = VmAddresses.parse(request.address());
+    return VmResults.of(audited(context.varve().vms().add(request.name(), address), context));
+  }
+
+  private static RemovedVm remove(VmRequest request, OperationContext context) {
+    context.varve().vms().remove(request.vm());
+    return new RemovedVm(request.vm());
+  }
+
+  private static VmDetails show(VmRequest request, OperationContext context) {
+    Varve varve = context.varve();
+    VmView vm = varve.vms().show(request.vm());
+    List<PoolView> pools = varve.pools().list();
+    boolean external = !Collections.disjoint(VmResults.pools(vm), VmResults.externalPools(pools));
+    List<Path> folders =
+        pools.stream().filter(pool -> pool.kind() == PoolKind.VIRTUAL).map(PoolView::path).toList();
+    boolean mayPause = external && vm.problem() == null && VmResults.isActive(vm);
+    return new VmDetails(
+        VmResults.of(vm),
+        external,
+        VmResults.resumableSnapshots(vm),
+        outdatedDevices(vm, folders),
+        mayPause ? varve.vms().standstillBytes(vm.name()) : 0);
+  }
+
+  /// @param folders the directories of the virtual pools
+  static List<String> outdatedDevices(VmView vm, List<Path> folders) {
+    if (vm.problem() != null) {
+      // The layers of a VM with an unfinished operation are not known yet.
+      return List.of();
+    }
+    return vm.disks().stream()
+        .filter(disk -> disk.disk() == null && folders.stream().anyMatch(disk.file()::startsWith))
+        .map(VmDiskView::device)
+        .toList();
+  }
+
+  private static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context) {
+    SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
+    Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
+    VmSnapshotSpec spec = new VmSnapshotSpec(request.quiesce(), request.memory(), timeout);
+    VmSnapshotOutcome taken =
+        context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);
+    taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
+    return new TakenVmSnapshot(
+        taken.vm(),
+        taken.name(),
+        Enums.convert(spec.asked(), Consistency.class),
+        Enums.convert(taken.reached(), Consistency.class),
+        taken.pause().toNanos() / 1000,
+        SnapshotResults.taken(context.varve(), taken.disks()),
+        taken.left(),
+        VmResults.excluded(taken.excluded()),
+        taken.troubles());
+  }
+
+  private static Vm resume(VmRequest request, OperationContext context) {
+    return VmResults.of(audited(context.varve().vms().resume(request.vm()), context));
+  }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.snapshot.DeletedSnapshot;
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.VmRevertEffect;
+import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.PoolKind;
+/// One revert of a VM, or its preview.
+import io.varve.engine.model.VmRevertSpec;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Stopwatch;
+import io.varve.ops.job.QueuedJobs;
+import io.varve.ops.snapshot.PreRevertState;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+final class VmReverts {
+  private final RevertVm request;
+  private final Varve varve;
+  private final VmView before;
+  private final List<DiskView> disks;
+  private final PreRevertState state;
+  private final long pauseBytes;
+
+  VmReverts(RevertVm request, OperationContext context) {
+    this.request = request;
+    this.varve = context.varve();
+    this.before = VmHandlers.audited(varve.vms().show(request.vm()), context);
+    this.disks = disks(before);
+    this.state = new PreRevertState(varve, disks);
+    boolean mayResume = VmResults.isActive(before) && !request.restart() && hasMemory(before);
+    this.pauseBytes = mayResume ? varve.vms().standstillBytes(request.vm()) : 0;
+  }
+
+  private List<DiskView> disks(VmView vm) {
+    return VmResults.disksInPools(vm).stream()
+        .map(disk -> varve.disks().show(DiskAddress.parseDisk(disk)))
+        .toList();
+  }
+
+  private boolean hasMemory(VmView vm) {
+    return VmResults.resumableSnapshots(vm).contains(request.snapshot());
+  }
+
+  private VmRevertEffect effect() {
+    if (!VmResults.isActive(before)) {
+      return before.status() == VmStatus.SAVED ? VmRevertEffect.REFUSED : VmRevertEffect.NONE;
+    }
+    if (request.restart()) {
+      return VmRevertEffect.RESTART;
+    }
+    // Only external storage restores memory in a revert, and only there does the guest wait for it.
+    return pauseBytes > 0 ? VmRevertEffect.RESUME : VmRevertEffect.REFUSED;
+  }
+
+  VmRevertPreview preview() {
+    boolean confirm =
+        switch (effect()) {
+          case RESTART, RESUME -> true;
+          case NONE -> request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
+          case REFUSED -> false;
+        };
+    return new VmRevertPreview(
+        before.name(),
+        request.snapshot(),
+        effect(),
+        confirm,
+        state.recoverableFor().toSeconds(),
+        pauseBytes);
+  }
+
+  RevertedVm run() {
+    QueuedJobs queued = QueuedJobs.watch(varve, VmResults.pools(before));
+    Stopwatch time = Stopwatch.start();
+    VmView after =
+        varve
+            .vms()
+            .revert(
+                request.vm(),
+                request.snapshot(),
+                new VmRevertSpec(request.keepAs(), request.restart()));
+    long micros = time.micros();
+    List<DiskView> reverted = disks(after);
+    Map<String, String> files = new LinkedHashMap<>();
+    reverted.stream()
+        .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL)
+        .forEach(disk -> files.put(disk.address(), disk.file().toString()));
+    VmRevertEffect effect = VmRevertEffect.NONE;
+    if (VmResults.isActive(before)) {
+      // A guest whose memory could not be restored is booted instead.
+      effect =
+          pauseBytes > 0 && after.problem() == null
+              ? VmRevertEffect.RESUME
+              : VmRevertEffect.RESTART;
+    }
+    List<DeletedSnapshot> recoverable = state.recoverable();
+    List<UUID> jobs = queued.added();
+    return new RevertedVm(
+        VmResults.of(after),
+        jobs,
+        QueuedJobs.run(varve, jobs, request.background()),
+        effect,
+        hasMemory(after) && after.status() != VmStatus.RUNNING && after.status() != VmStatus.PAUSED,
+        files.size() < reverted.size(),
+        files,
+        recoverable,
+        micros);
+  }
+}
