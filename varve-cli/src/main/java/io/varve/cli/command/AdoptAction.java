@@ -73,7 +73,7 @@ final class AdoptAction extends Action {
   @Override
   void run(Session session) {
     DiskAddress address = DiskAddress.parseDisk(name);
-    List<String> paths = files.stream().map(file -> HostPaths.of(session, file)).toList();
+    List<String> paths = files.stream().map(session::serverPath).toList();
     AdoptDisk request =
         new AdoptDisk(
             address.pool(),
@@ -93,7 +93,7 @@ final class AdoptAction extends Action {
     int file = text.indexOf('=') + 1;
     return file <= 1
         ? text
-        : text.substring(0, file) + HostPaths.of(session, Path.of(text.substring(file)));
+        : text.substring(0, file) + session.serverPath(Path.of(text.substring(file)));
   }
 
   private List<String> lines(Adoption report) {

@@ -110,7 +110,7 @@ final class PoolGroup {
       CreatedPool created =
           session.call(
               PoolOperations.CREATE,
-              new CreatePool(name, HostPaths.of(session, folder), kind, profile, plain));
+              new CreatePool(name, session.serverPath(folder), kind, profile, plain));
       Pool pool = created.pool();
       List<String> lines = new ArrayList<>();
       lines.add("pool %s: %s storage in %s".formatted(name, Enums.word(pool.kind()), pool.path()));
@@ -233,8 +233,7 @@ final class PoolGroup {
       Rescan report =
           folder
               ? session.call(
-                  PoolOperations.RESCAN_FOLDER,
-                  new RescanFolder(HostPaths.of(session, Path.of(what))))
+                  PoolOperations.RESCAN_FOLDER, new RescanFolder(session.serverPath(Path.of(what))))
               : session.call(PoolOperations.RESCAN, new PoolRequest(what));
       session.answer(report, lines(report));
     }

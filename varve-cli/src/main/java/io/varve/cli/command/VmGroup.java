@@ -82,7 +82,7 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      String given = VmAddress.of(address, qmp, libvirt, path -> HostPaths.of(session, path));
+      String given = VmAddress.of(address, qmp, libvirt, session::serverPath);
       Vm vm = session.call(VmOperations.ADD, new AddVm(name, given));
       session.answer(vm, VmText.added(vm));
     }

@@ -4,6 +4,7 @@ package io.varve.tests.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.varve.api.Channel;
 import io.varve.api.Client;
 import io.varve.api.Observer;
 import io.varve.api.Role;
@@ -70,7 +71,7 @@ class VmOverviewTest {
       Client client =
           new Dispatcher(
                   new Dispatcher.Environment(() -> varve, home, InstantSource.system(), Map.of()))
-              .client(new Caller("viewer", Role.VIEWER, Set.of(), Caller.Channel.NETWORK));
+              .client(new Caller("viewer", Role.VIEWER, Set.of(), Channel.NETWORK));
 
       List<OverviewRow> rows = List.of();
       for (int run = 0; run < 3; run++) {
