@@ -20,6 +20,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,6 +28,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -164,6 +166,40 @@ class VmRowsTest {
         .hasMessageContaining("'fast'");
     assertThat(first.varve.snapshots().list(at("a"))).isEmpty();
     assertThat(disks(first, "shop")).containsExactly("fast/b", "p/a");
+  }
+
+  @Test
+  void aCallerWhoSeesOnePoolCannotChangeTheVm() {
+    addToFirstHome();
+    Vms limited = EngineViews.of(first.varve).view(ProgressListener.NONE, Set.of("p")).vms();
+
+    assertThat(limited.list()).extracting(VmView::name).containsExactly("shop");
+    assertThatThrownBy(() -> limited.snapshot("shop", "s", VmSnapshotSpec.PLAIN))
+        .hasMessageContaining("'fast'");
+    assertThatThrownBy(() -> limited.remove("shop")).hasMessageContaining("'fast'");
+    assertThat(first.varve.snapshots().list(at("a"))).isEmpty();
+    shareBothPools();
+    assertThat(disks(second, "shop")).containsExactly("fast/b", "p/a");
+  }
+
+  @Test
+  void aCallerWhoSeesNoneOfItsPoolsDoesNotSeeTheVm() {
+    addToFirstHome();
+    schedule(first.varve, "24h");
+    first.varve.pools().create(PoolSpec.virtual("own", root.resolve("own")));
+    Varve limited = EngineViews.of(first.varve).view(ProgressListener.NONE, Set.of("own"));
+
+    assertThat(limited.vms().list()).isEmpty();
+    assertThat(limited.schedules().list()).isEmpty();
+    for (Runnable operation :
+        List.<Runnable>of(
+            () -> limited.vms().show("shop"),
+            () -> limited.vms().snapshot("shop", "s", VmSnapshotSpec.PLAIN),
+            () -> limited.vms().clone("shop", null, List.of("copy"), false),
+            () -> limited.vms().previewDelete("shop"),
+            () -> limited.vms().remove("shop"))) {
+      assertThatThrownBy(operation::run).hasMessageContaining("there is no VM 'shop'");
+    }
   }
 
   @Test

@@ -56,6 +56,13 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
     return responding;
   }
 
+  /// Fails unless a pool is present, responding and migrated, so that its rows are current.
+  public void requireCurrent(PoolSite site) throws IOException {
+    rows.requireResponding(site);
+    site.requirePresent();
+    rows.requireMigrated(site);
+  }
+
   public long now() {
     return config.clock().millis();
   }

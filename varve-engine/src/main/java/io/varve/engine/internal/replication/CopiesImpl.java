@@ -5,6 +5,7 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineServices;
@@ -84,7 +85,7 @@ public final class CopiesImpl implements Copies {
     return Problems.guard(() -> {
       List<Followed> followed = followed();
       List<CopyView> views = new ArrayList<>();
-      for (PoolRow pool : parts.context().respondingPools()) {
+      for (PoolRow pool : parts.context().read(CatalogTx::pools)) {
         try {
           addViews(new PoolSite(pool), followed, views);
         } catch (IOException | VarveException e) {
@@ -98,7 +99,7 @@ public final class CopiesImpl implements Copies {
 
   private void addViews(PoolSite site, List<Followed> followed, List<CopyView> views)
       throws IOException {
-    site.requirePresent();
+    parts.context().requireCurrent(site);
     for (ReplicationRow row : book.all(site)) {
       DiskRow disk = parts.context().read(tx -> tx.disk(row.disk())).orElse(null);
       if (disk != null) {

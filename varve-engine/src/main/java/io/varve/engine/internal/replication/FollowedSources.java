@@ -142,6 +142,10 @@ final class FollowedSources {
     for (FollowFiles.Follow follow : files.all(damaged)) {
       all.add(view(subject(follow), follow.destination()));
     }
+    if (context.rows().isRestricted()) {
+      // These may be sources in hidden pools.
+      all.removeIf(each -> each.problem() != null);
+    }
     return all;
   }
 
@@ -168,7 +172,7 @@ final class FollowedSources {
       case POOL -> {
         PoolSite site = new Resolver(context).pool(subject.name());
         Problems.guard(() -> {
-          site.requirePresent();
+          context.requireCurrent(site);
           return true;
         });
         yield context.read(tx -> tx.disksOfPool(site.row().id())).stream()

@@ -3,6 +3,7 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
@@ -61,7 +62,7 @@ final class ScheduleAssignments {
 
   static ScheduleAssignments resolve(Context context, VmRegistry registry, Vms vms) {
     ScheduleAssignments all = new ScheduleAssignments(context);
-    context.respondingPools().stream().map(PoolSite::new).forEach(all::readPool);
+    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
     all.readVms(registry.catalog());
     if (!all.bySubject.isEmpty()) {
       all.assignVms(vms);
@@ -100,7 +101,7 @@ final class ScheduleAssignments {
   private void readPool(PoolSite site) {
     String pool = site.row().name();
     try {
-      site.requirePresent();
+      context.requireCurrent(site);
       UUID id = site.row().id();
       Map<UUID, String> rules = new HashMap<>();
       context

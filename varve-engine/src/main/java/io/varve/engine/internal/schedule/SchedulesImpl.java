@@ -74,7 +74,7 @@ public final class SchedulesImpl implements Schedules {
       return vms.catalog().hasSchedule(subject.name());
     }
     Key key = key(subject);
-    key.site.requirePresent();
+    context.requireCurrent(key.site);
     return context
         .read(tx -> ScheduleRow.ROWS.in(tx, key.site.row().id()).get(key.subject))
         .isPresent();
@@ -88,7 +88,7 @@ public final class SchedulesImpl implements Schedules {
     }
 
     Key key = key(subject);
-    key.site.requirePresent();
+    context.requireCurrent(key.site);
     context.write(tx -> {
       RowTable<ScheduleRow> rows = ScheduleRow.ROWS.in(tx, key.site.row().id());
       if (rule == null) {

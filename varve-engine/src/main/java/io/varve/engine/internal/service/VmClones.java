@@ -92,6 +92,7 @@ final class VmClones {
 
   List<VmCloneOutcome> make(String vm, @Nullable String snapshot, List<String> names, boolean full)
       throws IOException {
+    parts.runners().registry().requireListed(vm);
     disks.settle(vm);
     Original original = original(vm);
     requireFree(names);

@@ -136,6 +136,7 @@ final class VmDeletes {
   }
 
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
+    parts.runners().registry().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
     for (Resolver.Found disk : ofVmAtRest(parts.runners().registry().require(vm))) {
       DiskAddress address = DiskAddress.parse(disk.address());
@@ -160,6 +161,7 @@ final class VmDeletes {
     if (spec.grace() != null) {
       Graces.requirePossible(spec.grace());
     }
+    parts.runners().registry().requireListed(vm);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
     disks.settle(vm);
     List<Resolver.Found> own = ofVmAtRest(entry);

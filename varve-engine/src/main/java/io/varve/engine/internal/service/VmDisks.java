@@ -184,6 +184,7 @@ final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   Own look(String vm) throws IOException {
+    parts.runners().registry().requireListed(vm);
     settle(null);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
     if (Call.unfinished(vm) == null || entry.recordedDisks().isEmpty()) {
@@ -202,6 +203,7 @@ final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   Own of(String vm) throws IOException {
+    parts.runners().registry().requireListed(vm);
     settle(vm);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
     return Call.asOneLook(() -> now(entry));

@@ -97,6 +97,16 @@ public final class VmCatalog {
     return vm.disks() != null ? vm.disks() : record(vm).disks();
   }
 
+  /// False if the caller sees only some pools, and the VM has no disk in them.
+  boolean isVisible(String name) throws IOException {
+    if (!context.rows().isRestricted()) {
+      return true;
+    }
+    List<RecordedDisk> disks = connections.find(name).map(this::disks).orElse(null);
+    return disks == null
+        || disks.stream().anyMatch(disk -> rows.poolsOf(List.of(disk)).isPresent());
+  }
+
   /// Reads only the pool of the disk.
   boolean had(VmConnection vm, UUID disk) {
     UUID id = vm.id();
@@ -270,7 +280,10 @@ public final class VmCatalog {
     Map<String, String> schedules = new TreeMap<>();
     for (VmConnection vm : connections.all()) {
       try {
-        Optional.ofNullable(schedule(vm)).ifPresent(rule -> schedules.put(vm.name(), rule));
+        String rule = schedule(vm);
+        if (rule != null && isVisible(vm.name())) {
+          schedules.put(vm.name(), rule);
+        }
       } catch (VarveException e) {
         unreadable.accept(vm.name(), e);
       }
@@ -287,7 +300,8 @@ public final class VmCatalog {
 
   public boolean hasSchedule(String name) throws IOException {
     Optional<VmConnection> vm = connections.find(name);
-    return (vm.isPresent() ? schedule(vm.get()) : record(name).schedule()) != null;
+    return isVisible(name)
+        && (vm.isPresent() ? schedule(vm.get()) : record(name).schedule()) != null;
   }
 
   /// Sets or ends the schedule of a VM in all its pools.
@@ -322,6 +336,9 @@ public final class VmCatalog {
   /// Unregisters a VM. One that has a schedule is only disconnected from this home, so that its
   /// schedule never ends unnoticed.
   void remove(String name) throws IOException {
+    if (context.rows().isRestricted()) {
+      requirePools(name);
+    }
     if (!hasSchedule(name)) {
       forget(name);
       return;
@@ -367,15 +384,16 @@ public final class VmCatalog {
     return offline(pools);
   }
 
-  private static @Nullable VarveException unavailable(VmRecord record) {
+  private @Nullable VarveException unavailable(VmRecord record) {
     return record.missing().isEmpty()
         ? offline(record.pools())
         : Resolver.noPool(record.missing().getFirst());
   }
 
-  private static @Nullable VarveException offline(List<PoolRow> pools) {
+  private @Nullable VarveException offline(List<PoolRow> pools) {
     try {
       for (PoolRow pool : pools) {
+        context.rows().requireResponding(new PoolSite(pool));
         new PoolSite(pool).requirePresent();
       }
       return null;

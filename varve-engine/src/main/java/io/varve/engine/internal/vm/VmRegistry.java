@@ -94,9 +94,14 @@ public final class VmRegistry {
     return connections.all().stream().flatMap(vm -> entry(vm).stream()).toList();
   }
 
-  /// The connected VMs and those that only the pools know, by name.
+  /// The VMs that the caller may see, connected or not, by name.
   public List<Entry> listed() throws IOException {
-    List<Entry> entries = new ArrayList<>(all());
+    List<Entry> entries = new ArrayList<>();
+    for (Entry entry : all()) {
+      if (catalog.isVisible(entry.name())) {
+        entries.add(entry);
+      }
+    }
     catalog
         .unconnected()
         .forEach((name, record) -> entries.add(new Entry(name, "", null, record::disks)));
@@ -117,10 +122,12 @@ public final class VmRegistry {
     return connections.find(name).flatMap(this::entry);
   }
 
-  /// @throws NotFoundException if neither this home nor a pool has the VM
+  /// Finds one of the [#listed] VMs. Requests that name a VM call it first.
+  ///
+  /// @throws NotFoundException if there is none
   public Entry requireListed(String name) throws IOException {
     Optional<Entry> connected = find(name);
-    if (connected.isPresent()) {
+    if (connected.isPresent() && catalog.isVisible(name)) {
       return connected.get();
     }
     return listed().stream()
@@ -129,9 +136,12 @@ public final class VmRegistry {
         .orElseThrow(() -> notFound(name));
   }
 
+  /// Finds a connected VM, whoever the caller is.
+  ///
   /// @throws RefusedException if only a pool has the VM
   public Entry require(String name) throws IOException {
-    Entry entry = requireListed(name);
+    Optional<Entry> connected = find(name);
+    Entry entry = connected.isPresent() ? connected.get() : requireListed(name);
     if (entry.address().isEmpty()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

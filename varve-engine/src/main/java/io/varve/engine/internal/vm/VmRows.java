@@ -200,6 +200,7 @@ final class VmRows {
         continue;
       }
       try {
+        context.rows().requireResponding(new PoolSite(pool));
         new PoolSite(pool).requirePresent();
       } catch (IOException | VarveException e) {
         context.warn("pool '%s' still lists VM '%s'".formatted(pool.name(), name), e);
