@@ -207,9 +207,9 @@ class RedoCrashTest {
               return true;
             });
     List<Step> steps = new ArrayList<>(guest(shape));
-    // Copies from the base into clusters that were counted ahead: no count forces a barrier.
+    // Copies from the base into a subcluster: no new count forces a barrier before its reference.
     steps.add(Step.of(new Flush()));
-    steps.add(Step.of(new Write(25 * shape.cluster() + 10, 100, 17)));
+    steps.add(Step.of(new Write(2 * shape.cluster() + shape.cluster() / 4, 100, 17)));
     steps.add(kill);
     steps.add(4, kill);
     CrashScene scene = overlay(shape);
