@@ -79,7 +79,7 @@ class RedoCrashTest {
   static Stream<ImageShape> shapes() {
     return Stream.of(
         new ImageShape(3, 9, 6, false),
-        new ImageShape(3, 14, 4, true),
+        new ImageShape(3, 15, 4, true),
         new ImageShape(2, 12, 4, false));
   }
 
