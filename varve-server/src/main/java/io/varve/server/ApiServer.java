@@ -41,34 +41,29 @@ final class ApiServer implements Closeable {
 
   private final ServeOptions options;
   private final InstantSource clock;
-  private final ListeningSocket local;
   private final @Nullable ListeningSocket network;
   private final List<HttpListener> listeners = new ArrayList<>();
+  private @Nullable ListeningSocket local;
   private @Nullable TrackedRequests tracked;
   private @Nullable URI url;
 
-  private ApiServer(
-      ServeOptions options, ListeningSocket local, @Nullable ListeningSocket network) {
+  private ApiServer(ServeOptions options, @Nullable ListeningSocket network) {
     this.options = options;
     this.clock = options.clock();
-    this.local = local;
     this.network = network;
   }
 
-  /// Binds the sockets, which is quick. Call it before any disk is served; clients wait until
-  /// [#start]. The caller holds the lock of the socket directory.
+  /// Binds the network socket, which is quick. Call it before any disk is served; clients wait
+  /// until [#start]. The caller holds the lock of the socket directory.
   static ApiServer bind(ServeOptions options) throws IOException {
-    Path file = options.folder().resolve(ServeLink.SOCKET);
-    Files.deleteIfExists(file);
-    ListeningSocket local = ListeningSocket.unix(file);
+    Files.deleteIfExists(options.folder().resolve(ServeLink.SOCKET));
     HttpsOptions https = options.https();
     if (https == null) {
-      return new ApiServer(options, local, null);
+      return new ApiServer(options, null);
     }
     try {
-      return new ApiServer(options, local, ListeningSocket.tcp(https.address()));
+      return new ApiServer(options, ListeningSocket.tcp(https.address()));
     } catch (IOException e) {
-      local.close();
       throw new RefusedException(
           ProblemCode.IO_ERROR,
           "cannot listen on %s:%d: %s"
@@ -80,6 +75,9 @@ final class ApiServer implements Closeable {
 
   /// Starts to answer. Call it after the disk sockets are open, so that guests do not wait for it.
   void start(Varve varve, DiskService disks, LegacyRoutes legacy) throws IOException {
+    // Scripts take this file as the sign that disks can be opened.
+    ListeningSocket unix = ListeningSocket.unix(options.folder().resolve(ServeLink.SOCKET));
+    local = unix;
     Dispatcher dispatcher =
         new Dispatcher(
             new Dispatcher.Environment(() -> varve, options.home(), clock, System.getenv()));
@@ -94,7 +92,7 @@ final class ApiServer implements Closeable {
     MetricsPage metrics = new MetricsPage(dispatcher, disks, DiskHost.of(varve));
     Function<Authenticator, Api> api = each -> new Api(each, dispatcher, requests, metrics, legacy);
     listeners.add(
-        HttpListener.start(local, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
+        HttpListener.start(unix, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
     HttpsOptions https = options.https();
     if (https != null && network != null) {
       listen(
@@ -129,7 +127,7 @@ final class ApiServer implements Closeable {
 
   @Override
   public void close() throws IOException {
-    try (local;
+    try (ListeningSocket _ = local;
         network) {
       if (tracked != null) {
         tracked.close();
