@@ -2,19 +2,23 @@
 package io.varve.ops;
 
 import io.varve.api.Channel;
+import io.varve.api.ApiException;
 import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Role;
 import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.ops.dispatch.Dispatcher;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.Arrays;
 import java.util.Set;
 
 /// An engine and a dispatcher on a temporary home, for tests of handlers.
@@ -64,6 +68,25 @@ public final class OpsBed implements AutoCloseable {
 
   public <Q extends Record, R> R call(Caller caller, Operation<Q, R> operation, Q request) {
     return dispatcher.client(caller).call(operation, request, Observer.NONE).result();
+  }
+
+  /// Writes bytes that are not zero.
+  public void write(String disk, long offset, int length) {
+    byte[] bytes = new byte[length];
+    Arrays.fill(bytes, (byte) 7);
+    varve
+        .data()
+        .write(DiskAddress.parseDisk(disk), offset, new ByteArrayInputStream(bytes), length);
+  }
+
+  /// The code of the problem with which a call must fail.
+  public static String refusal(Runnable call) {
+    try {
+      call.run();
+    } catch (ApiException e) {
+      return e.problem().code();
+    }
+    throw new AssertionError("the call was not refused");
   }
 
   @Override

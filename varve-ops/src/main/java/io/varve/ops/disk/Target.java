@@ -13,8 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The pool and the name of a new disk. If there is only one pool, a request need not name it.
 public record Target(String pool, String name) {
-  /// @throws ApiException if `pool` is null and there is not exactly one pool
-  public static Target of(Varve varve, @Nullable String pool, String name) {
+  private static Target choose(Varve varve, @Nullable String pool, String name) {
     DiskAddress address = Addresses.disk(pool, name);
     if (pool != null) {
       return new Target(pool, address.disk());
@@ -34,9 +33,9 @@ public record Target(String pool, String name) {
         "use POOL/NAME, such as %s/%s".formatted(pools.getFirst(), name));
   }
 
-  /// Like [#of], and tells the audit log which pool was chosen.
+  /// @throws ApiException if `pool` is null and there is not exactly one pool
   public static Target of(OperationContext context, @Nullable String pool, String name) {
-    Target target = of(context.varve(), pool, name);
+    Target target = choose(context.varve(), pool, name);
     context.concerns(target.pool());
     return target;
   }

@@ -3,7 +3,6 @@ package io.varve.ops.snapshot;
 
 import io.varve.api.snapshot.DeletedSnapshot;
 import io.varve.engine.Varve;
-import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.DiskView;
 import io.varve.ops.disk.DiskResults;
 import java.time.Duration;
@@ -17,12 +16,12 @@ import java.util.stream.Stream;
 public final class PreRevertState {
   private final Varve varve;
   private final List<DiskView> disks;
-  private final Set<DeletedView> before;
+  private final Set<String> before;
 
   public PreRevertState(Varve varve, List<DiskView> disks) {
     this.varve = varve;
     this.disks = disks;
-    this.before = deleted().collect(Collectors.toSet());
+    this.before = deleted().map(DeletedSnapshot::address).collect(Collectors.toSet());
   }
 
   /// The shortest grace period of the disks' pools; zero if the state is lost.
@@ -35,19 +34,12 @@ public final class PreRevertState {
 
   /// After the revert, the deleted snapshots that hold the previous state.
   public List<DeletedSnapshot> recoverable() {
-    Set<String> known =
-        before.stream()
-            .map(SnapshotResults::deleted)
-            .map(DeletedSnapshot::address)
-            .collect(Collectors.toSet());
-    return deleted()
-        .map(SnapshotResults::deleted)
-        .filter(each -> !known.contains(each.address()))
-        .toList();
+    return deleted().filter(each -> !before.contains(each.address())).toList();
   }
 
-  private Stream<DeletedView> deleted() {
+  private Stream<DeletedSnapshot> deleted() {
     return disks.stream()
-        .flatMap(disk -> varve.snapshots().deleted(DiskResults.address(disk)).stream());
+        .flatMap(disk -> varve.snapshots().deleted(DiskResults.address(disk)).stream())
+        .map(SnapshotResults::deleted);
   }
 }

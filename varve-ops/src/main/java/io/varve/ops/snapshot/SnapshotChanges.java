@@ -37,11 +37,7 @@ final class SnapshotChanges {
             SnapshotKindChoice.class);
     Varve varve = context.varve();
     Stopwatch time = Stopwatch.start();
-    SnapshotView made = varve.snapshots().create(disk, request.name(), kind);
-    if (!remark.equals(SnapshotRemark.NONE)) {
-      varve.schedules().expire(disk.at(made.name()), remark.expires());
-      varve.schedules().describe(disk.at(made.name()), remark.text());
-    }
+    SnapshotView made = varve.snapshots().create(disk, request.name(), kind, remark);
     long micros = time.micros();
     TakenSnapshot taken = SnapshotResults.taken(varve, List.of(made)).getFirst();
     return new TakenSnapshot(taken.snapshot(), taken.diskFile(), micros);

@@ -83,6 +83,28 @@ class SnapshotFilesIT {
   }
 
   @Test
+  void aDownloadIsTheFileOrElseATarArchive() throws IOException {
+    Files.createSymbolicLink(
+        files.resolve("link"), Files.writeString(folder.resolve("host"), "of the host"));
+    Files.writeString(Files.createDirectory(files.resolve("-C")).resolve("inner"), "deep");
+    ToolRun.of(List.of("mkfifo", files.resolve("pipe").toString())).ok();
+    snapshot(image());
+
+    assertThat(download("/etc/old name").out()).isEqualTo("as it was");
+    assertThat(download("/etc/link").out()).contains("ustar").doesNotContain("of the host");
+    assertThat(download("/etc/-C").out()).contains("-C/inner", "deep");
+    var all = download("/etc/");
+    assertThat(all.out())
+        .contains("etc/old name", "as it was", "etc/-C/inner", "etc/link")
+        .doesNotContain("of the host");
+    assertThat(all.err()).contains("left out special file", "pipe");
+  }
+
+  private Cli.Result download(String path) throws IOException {
+    return varve.ok("snapshot", "files", "shop@then", path, "--stdout");
+  }
+
+  @Test
   void aLinkStaysALink() throws IOException {
     Path outside = folder.resolve("x".repeat(80));
     Files.createSymbolicLink(files.resolve("link"), outside);
