@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
-import io.varve.api.Channel;
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Role;

@@ -9,7 +9,6 @@ import io.varve.engine.DiskAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -46,7 +45,7 @@ final class ApplyAction extends Action {
       index = "1",
       arity = "0..1",
       paramLabel = "FILE",
-      description = "the stream (default: standard input)")
+      description = "the stream (default: standard input); with --server, a file on the server")
   @Nullable Path file;
 
   @Option(
@@ -80,7 +79,7 @@ final class ApplyAction extends Action {
         new ApplyChanges(
             target.pool(),
             target.disk(),
-            Objects.toString(file, null),
+            file == null ? null : session.serverPath(file),
             as,
             base,
             keepAs,

@@ -13,7 +13,6 @@ import io.varve.api.disk.DiskRequest;
 import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
 import java.nio.file.Path;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -71,7 +70,8 @@ final class DiskBytes {
       name = "write",
       description = {
         "Writes data to a disk at OFFSET and flushes it. The data comes from standard input, a",
-        "file, or a repeated byte. Snapshots are read-only.",
+        "file, or a repeated byte. Snapshots are read-only. Standard input cannot be used with",
+        "--server.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -85,7 +85,10 @@ final class DiskBytes {
     @Parameters(index = "1", paramLabel = "OFFSET", converter = SizeConverter.class)
     long offset;
 
-    @Option(names = "--from", paramLabel = "FILE", description = "write the content of FILE")
+    @Option(
+        names = "--from",
+        paramLabel = "FILE",
+        description = "write the content of FILE; with --server, a file on the server")
     @Nullable Path from;
 
     @Option(
@@ -120,7 +123,7 @@ final class DiskBytes {
                   address.pool(),
                   address.disk(),
                   offset,
-                  Objects.toString(from, null),
+                  from == null ? null : session.serverPath(from),
                   pattern,
                   length,
                   io));

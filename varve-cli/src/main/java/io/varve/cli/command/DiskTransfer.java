@@ -29,6 +29,11 @@ import picocli.CommandLine.Parameters;
 final class DiskTransfer {
   private DiskTransfer() {}
 
+  /// A local path stays as it was typed, because errors quote it and it may be a URL.
+  private static String path(Session session, Path file) {
+    return session.isRemote() ? session.serverPath(file) : file.toString();
+  }
+
   private static String copied(Session session, List<DiskCopy> copies, long micros) {
     return "  " + SpaceText.copied(session, copies) + "; " + Elapsed.ofMicros(micros);
   }
@@ -60,7 +65,10 @@ final class DiskTransfer {
     @Parameters(index = "0", paramLabel = "[POOL/]NAME")
     String name = "";
 
-    @Parameters(index = "1", paramLabel = "FILE")
+    @Parameters(
+        index = "1",
+        paramLabel = "FILE",
+        description = "with --server, a path on the server")
     Path file = Path.of("");
 
     @Option(
@@ -83,7 +91,7 @@ final class DiskTransfer {
       ImportedDisk imported =
           session.call(
               DiskOperations.IMPORT,
-              new ImportDisk(target.pool(), target.disk(), file.toString(), format));
+              new ImportDisk(target.pool(), target.disk(), path(session, file), format));
       List<DiskCopy> made =
           Stream.concat(Stream.of(imported.copy()), imported.furtherDisks().stream()).toList();
       List<String> lines = new ArrayList<>();
@@ -112,7 +120,10 @@ final class DiskTransfer {
     @Parameters(index = "0", paramLabel = "[POOL/]NAME")
     String name = "";
 
-    @Parameters(index = "1", paramLabel = "FILE")
+    @Parameters(
+        index = "1",
+        paramLabel = "FILE",
+        description = "with --server, a path on the server")
     Path file = Path.of("");
 
     @Override
@@ -121,7 +132,7 @@ final class DiskTransfer {
       Disk disk =
           session.call(
               DiskOperations.REGISTER,
-              new RegisterDisk(target.pool(), target.disk(), file.toString()));
+              new RegisterDisk(target.pool(), target.disk(), path(session, file)));
       session.answer(
           disk,
           "disk %s: %s in place, %s, %s"
@@ -173,7 +184,10 @@ final class DiskTransfer {
     @Parameters(index = "0", paramLabel = "DISK[@SNAP]")
     String source = "";
 
-    @Parameters(index = "1", paramLabel = "FILE")
+    @Parameters(
+        index = "1",
+        paramLabel = "FILE",
+        description = "with --server, a path on the server")
     Path file = Path.of("");
 
     @Option(
@@ -217,7 +231,7 @@ final class DiskTransfer {
                   from.pool(),
                   from.disk(),
                   from.snapshot(),
-                  file.toString(),
+                  path(session, file),
                   format,
                   overwrite,
                   compress));

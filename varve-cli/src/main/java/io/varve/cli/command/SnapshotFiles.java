@@ -64,7 +64,10 @@ final class SnapshotFiles extends Action {
       description = "file or directory in the guest (default: /)")
   String path = "/";
 
-  @Option(names = "--to", paramLabel = "FILE", description = "copy PATH to this new path")
+  @Option(
+      names = "--to",
+      paramLabel = "FILE",
+      description = "copy PATH to this new path; with --server, a path on the server")
   @Nullable Path to;
 
   @Option(
@@ -121,7 +124,13 @@ final class SnapshotFiles extends Action {
           session.call(
               FileOperations.COPY,
               new CopyFiles(
-                  address.pool(), address.disk(), name, path, partition, volume, to.toString())));
+                  address.pool(),
+                  address.disk(),
+                  name,
+                  path,
+                  partition,
+                  volume,
+                  session.serverPath(to))));
     }
   }
 
