@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
@@ -12,7 +14,7 @@ import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
 import io.varve.server.client.ServeLink;
-import io.varve.server.client.ServerCall;
+import io.varve.server.remote.HttpTransport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -22,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -142,11 +145,13 @@ final class ServeBench {
   /// Milliseconds that a verb takes.
   private double post(String path, String body) throws IOException {
     long start = System.nanoTime();
-    ServerCall.Answer answer =
-        new ServerCall(folder.resolve(ServeLink.SOCKET), Duration.ofMinutes(5))
-            .send("POST", "/api/v1" + path, body);
-    if (!answer.isGood()) {
-      throw new IOException(path + ": " + answer.body());
+    try (HttpTransport.Response response =
+        HttpTransport.unix(folder.resolve(ServeLink.SOCKET), Duration.ofMinutes(5))
+            .send("POST", "/api/v1" + path, Map.of(), body.getBytes(UTF_8))) {
+      String answer = new String(response.body().readAllBytes(), UTF_8);
+      if (response.status() / 100 != 2) {
+        throw new IOException(path + ": " + answer);
+      }
     }
     return millis(start);
   }

@@ -35,10 +35,6 @@ module io.varve.server {
   opens io.varve.server.request to
       tools.jackson.databind;
 
-  // The contract of the API, against which the command line holds its commands.
-  opens io.varve.server.api to
-      io.varve.cli;
-
   provides io.varve.engine.serve.ServerLink with
       io.varve.server.client.ServeLink;
 }

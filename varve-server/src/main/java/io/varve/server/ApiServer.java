@@ -9,7 +9,6 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.openapi.OpenApiDocument;
 import io.varve.server.api.Api;
-import io.varve.server.api.LegacyRoutes;
 import io.varve.server.api.WriterHandlers;
 import io.varve.server.auth.Authenticator;
 import io.varve.server.auth.TokenAuthenticator;
@@ -74,7 +73,7 @@ final class ApiServer implements Closeable {
   }
 
   /// Starts to answer. Call it after the disk sockets are open, so that guests do not wait for it.
-  void start(Varve varve, DiskService disks, LegacyRoutes legacy) throws IOException {
+  void start(Varve varve, DiskService disks) throws IOException {
     // Scripts take this file as the sign that disks can be opened.
     ListeningSocket unix = ListeningSocket.unix(options.folder().resolve(ServeLink.SOCKET));
     local = unix;
@@ -90,7 +89,7 @@ final class ApiServer implements Closeable {
         .handlers()
         .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));
     MetricsPage metrics = new MetricsPage(dispatcher, disks, DiskHost.of(varve));
-    Function<Authenticator, Api> api = each -> new Api(each, dispatcher, requests, metrics, legacy);
+    Function<Authenticator, Api> api = each -> new Api(each, dispatcher, requests, metrics);
     listeners.add(
         HttpListener.start(unix, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
     HttpsOptions https = options.https();

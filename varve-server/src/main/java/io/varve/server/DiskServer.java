@@ -5,7 +5,6 @@ import io.varve.engine.Varve;
 import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
-import io.varve.server.api.LegacyRoutes;
 import io.varve.server.client.ServeLink;
 import io.varve.server.disk.DiskService;
 import io.varve.server.disk.ExportManager;
@@ -52,10 +51,7 @@ public final class DiskServer implements Closeable {
   ///
   /// @param varve stays open as long as the server
   /// @throws io.varve.engine.BusyException if a server has the home or the folder already
-  /// @param commands what the API can do beside serving disks
-  /// @param verbs hears the progress of `varve`
-  public static DiskServer start(
-      Varve varve, ServeOptions options, Commands commands, RunningVerbs verbs) throws IOException {
+  public static DiskServer start(Varve varve, ServeOptions options) throws IOException {
     if (!Files.isDirectory(options.folder())) {
       Files.createDirectories(
           options.folder(),
@@ -65,7 +61,7 @@ public final class DiskServer implements Closeable {
     try {
       ApiServer api = ApiServer.bind(options);
       try {
-        return start(varve, options, commands, verbs, locks, api);
+        return start(varve, options, locks, api);
       } catch (IOException | RuntimeException e) {
         api.close();
         throw e;
@@ -76,13 +72,7 @@ public final class DiskServer implements Closeable {
     }
   }
 
-  private static DiskServer start(
-      Varve varve,
-      ServeOptions options,
-      Commands commands,
-      RunningVerbs verbs,
-      Locks locks,
-      ApiServer api)
+  private static DiskServer start(Varve varve, ServeOptions options, Locks locks, ApiServer api)
       throws IOException {
     Path socket = options.folder().resolve(ServeLink.DISKS);
     Files.deleteIfExists(socket);
@@ -107,9 +97,8 @@ public final class DiskServer implements Closeable {
                   .withConnections(MOST_CONNECTIONS),
               new NbdExports(disks));
       letIn(socket, options.group());
-      api.start(varve, disks, new LegacyRoutes(commands));
-      return new DiskServer(
-          disks, nbd, api, socket, Upkeep.start(disks, verbs, options.log()), locks);
+      api.start(varve, disks);
+      return new DiskServer(disks, nbd, api, socket, Upkeep.start(disks, options.log()), locks);
     } catch (IOException | RuntimeException e) {
       disks.stop(nbd == null ? () -> {} : nbd);
       throw e;
@@ -160,7 +149,7 @@ public final class DiskServer implements Closeable {
 
   /// Runs the jobs that are due, without waiting for [Upkeep].
   void runJobs(Consumer<String> log) {
-    disks.runJobs(log);
+    disks.runJobs(log, () -> false);
   }
 
   /// The address of the API on the network; null without `--https`.

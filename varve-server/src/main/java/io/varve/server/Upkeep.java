@@ -4,7 +4,6 @@ package io.varve.server;
 import io.varve.server.disk.DiskService;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.concurrent.CancellationException;
 /// The server's background threads: jobs, revocations, and the recovery of disks and guests.
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -21,20 +20,18 @@ final class Upkeep {
   private final CountDownLatch ending = new CountDownLatch(1);
   private final CompletableFuture<Boolean> started = new CompletableFuture<>();
   private final DiskService disks;
-  private final RunningVerbs verbs;
   private final Consumer<String> log;
   private final Thread jobs = Thread.ofPlatform().daemon().name("jobs").unstarted(this::runJobs);
   private final Thread guests =
       Thread.ofPlatform().daemon().name("guests").unstarted(this::recoverGuests);
 
-  private Upkeep(DiskService disks, RunningVerbs verbs, Consumer<String> log) {
+  private Upkeep(DiskService disks, Consumer<String> log) {
     this.disks = disks;
-    this.verbs = verbs;
     this.log = log;
   }
 
-  static Upkeep start(DiskService disks, RunningVerbs verbs, Consumer<String> log) {
-    Upkeep upkeep = new Upkeep(disks, verbs, log);
+  static Upkeep start(DiskService disks, Consumer<String> log) {
+    Upkeep upkeep = new Upkeep(disks, log);
     Thread.ofPlatform()
         .daemon()
         .name("attachments")
@@ -60,13 +57,7 @@ final class Upkeep {
   }
 
   private void runJobs() {
-    // A cancelled job resumes on its next run.
-    verbs.listen((_, _, _) -> {
-      if (ending.getCount() == 0) {
-        throw new CancellationException();
-      }
-    });
-    every(PERIOD, () -> disks.runJobs(log));
+    every(PERIOD, () -> disks.runJobs(log, () -> ending.getCount() == 0));
   }
 
   private interface Work {

@@ -16,17 +16,19 @@ import io.varve.engine.serve.Attachments;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
-import io.varve.server.client.JsonText;
+import io.varve.ops.json.ApiJson;
 import io.varve.server.client.ServeLink;
-import io.varve.server.client.ServerCall;
+import io.varve.server.remote.HttpTransport;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -34,11 +36,6 @@ import java.util.function.Consumer;
 /// A server with a pool `p` in a temporary folder, and a second engine beside it: another program
 /// with the same home.
 final class ServerBed implements AutoCloseable {
-  private static final Commands NO_COMMANDS =
-      words -> {
-        throw new AssertionError(words);
-      };
-
   final Path home;
   final Path sockets;
   final Varve verbs;
@@ -101,7 +98,7 @@ final class ServerBed implements AutoCloseable {
   }
 
   private static DiskServer start(Varve engine, ServeOptions options) throws IOException {
-    return DiskServer.start(engine, options, NO_COMMANDS, new RunningVerbs());
+    return DiskServer.start(engine, options);
   }
 
   /// Starts the server again, with words of a user.
@@ -197,15 +194,22 @@ final class ServerBed implements AutoCloseable {
     return verbs.disks().show(at(disk)).id().toString();
   }
 
-  ServerCall.Answer call(String method, String path, String body) throws IOException {
-    return new ServerCall(sockets.resolve(ServeLink.SOCKET), Duration.ofSeconds(10))
-        .send(method, path, body);
+  record Answer(int status, String body) {}
+
+  Answer call(String method, String path, String body) throws IOException {
+    byte[] json = body == null ? null : body.getBytes(StandardCharsets.UTF_8);
+    try (HttpTransport.Response response =
+        HttpTransport.unix(sockets.resolve(ServeLink.SOCKET), Duration.ofSeconds(30))
+            .send(method, path, Map.of(), json)) {
+      return new Answer(
+          response.status(), new String(response.body().readAllBytes(), StandardCharsets.UTF_8));
+    }
   }
 
   /// Layers of the one disk that a client has open, as the server has them.
   long openLayers() throws IOException {
     String body = call("GET", "/api/v1/open-disks", null).body();
-    return (Long) JsonText.objects(JsonText.object(body), "disks").getFirst().get("layers");
+    return ApiJson.mapper().readTree(body).at("/disks/0/layers").asLong();
   }
 
   /// The first byte at a place, as a verb reads it.

@@ -90,17 +90,9 @@ final class ServerProcess implements Closeable {
               System.err.println(line);
             },
             arguments[2].isEmpty() ? List.of() : List.of(arguments[2].split(" ", -1)));
-    RunningVerbs verbs = new RunningVerbs();
     try (Varve varve =
             Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))));
-        DiskServer server =
-            DiskServer.start(
-                varve,
-                options,
-                words -> {
-                  throw new AssertionError(words);
-                },
-                verbs)) {
+        DiskServer server = DiskServer.start(varve, options)) {
       System.out.println("ready");
       while (System.in.read() >= 0) {
         Thread.ofPlatform().daemon().start(() -> server.runJobs(System.err::println));

@@ -2,6 +2,7 @@
 package io.varve.api.export;
 
 import io.varve.api.Doc;
+import io.varve.api.Located;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -24,4 +25,11 @@ public record AttachedDisk(
     @Doc("What remains to be done.") @Nullable String cure,
     @Doc("The VM is running, and sees its new definition after a shutdown and start.")
         boolean restartNeeded,
-    @Doc("The disk could be hot-plugged now.") boolean hotPluggable) {}
+    @Doc("The disk could be hot-plugged now.") boolean hotPluggable)
+    implements Located {
+
+  @Override
+  public String location() {
+    return "/exports/" + disk;
+  }
+}

@@ -24,6 +24,16 @@ public final class ExportOperations {
           .requires(Permission.OPERATE, "Removes the export of a disk or a snapshot")
           .returns(DetachedDisk.class);
 
+  public static final Operation<AttachDiskToVm, AttachedDisk> ATTACH_TO_VM =
+      Operation.post("attachDiskToVm", "/pools/{pool}/disks/{disk}/attach", AttachDiskToVm.class)
+          .requires(Permission.OPERATE, "Exports a disk, and optionally adds it to a VM")
+          .returns(AttachedDisk.class);
+
+  public static final Operation<DetachDisk, DetachedDisk> DETACH_FROM_VM =
+      Operation.post("detachDiskFromVm", "/pools/{pool}/disks/{disk}/detach", DetachDisk.class)
+          .requires(Permission.OPERATE, "Removes an export, and optionally takes it from a VM")
+          .returns(DetachedDisk.class);
+
   public static final Operation<DetachWord, DetachedDisk> DETACH_WORD =
       Operation.delete("detachWord", "/exports/{word}", DetachWord.class)
           .requires(Permission.ADMINISTER, "Removes the export of a pool, a pattern or a disk")

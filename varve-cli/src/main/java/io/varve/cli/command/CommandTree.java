@@ -66,20 +66,9 @@ public final class CommandTree {
 
   /// Runs one command line; see [io.varve.cli.Main#run].
   public static int run(Terminal terminal, String... arguments) {
-    return run(new Root(terminal), arguments);
-  }
-
-  static int run(Root root, String[] arguments) {
-    return run(root, () -> commandLine(root, arguments), arguments);
-  }
-
-  /// As [#run(Terminal, String...)], for a program that runs commands inside.
-  ///
-  /// @param parser of that root, for the command that the arguments name
-  static int run(Root root, Supplier<CommandLine> parser, String... arguments) {
-    Terminal terminal = root.terminal();
+    Root root = new Root(terminal);
     try {
-      int code = parser.get().execute(arguments);
+      int code = commandLine(root, arguments).execute(arguments);
       terminal.flush();
       return code;
     } catch (Throwable e) {

@@ -5,9 +5,9 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.ClosedOutputException;
-import io.varve.cli.text.Json;
 import io.varve.cli.text.Style;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.json.ApiJson;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -171,7 +171,7 @@ final class ErrorReport {
       if (problem.cure() != null) {
         object.put("cure", problem.cure());
       }
-      err.print(Json.of(object) + "\n");
+      err.print(ApiJson.indented(object) + "\n");
       return;
     }
     boolean styled = terminal.errorsStyled();

@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.cli.Terminal;
-import io.varve.engine.Varve;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -142,22 +141,13 @@ final class Root {
   /// A write to standard output has failed and was reported.
   boolean outputLost;
 
-  /// The server's engine if the command runs inside `varve serve`, or null.
-  final @Nullable Varve shared;
-
   Root(Terminal terminal) {
-    this(terminal, null);
-  }
-
-  Root(Terminal terminal, @Nullable Varve shared) {
     this.terminal = terminal;
-    this.shared = shared;
   }
 
   /// True if commands run on a server. `--home` overrides `VARVE_SERVER`.
   boolean isRemote() {
-    return server != null
-        || (home == null && shared == null && !terminal.variable("VARVE_SERVER").isEmpty());
+    return server != null || (home == null && !terminal.variable("VARVE_SERVER").isEmpty());
   }
 
   Terminal terminal() {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
 import io.varve.engine.model.Count;
 import io.varve.server.DiskServer;
-import io.varve.server.RunningVerbs;
 import io.varve.server.ServeOptions;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -84,11 +84,9 @@ final class ServeAction extends Action {
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch ended = new CountDownLatch(1);
     Thread hook = new Thread(() -> end(asked, ended));
-    RunningVerbs verbs = new RunningVerbs();
-    try (Varve varve = EngineStart.open(session.options().home, session.terminal(), verbs);
-        DiskServer server =
-            DiskServer.start(
-                varve, options, new InsideCommands(varve, session.terminal()), verbs)) {
+    try (Varve varve =
+            EngineStart.open(session.options().home, session.terminal(), ProgressListener.NONE);
+        DiskServer server = DiskServer.start(varve, options)) {
       Runtime.getRuntime().addShutdownHook(hook);
       log(
           session,

@@ -62,7 +62,7 @@ final class Session implements AutoCloseable {
   /// The engine for the selected home, opened on the first call.
   Varve varve() {
     requireLocal();
-    Varve open = root.shared != null ? root.shared : varve;
+    Varve open = varve;
     if (open == null) {
       open = EngineStart.open(root.home, terminal, this::progress);
       varve = open;

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
-import io.varve.server.client.JsonText;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -114,7 +113,7 @@ class AttachVmIT {
       Map<String, Object> attached = bed.served.post(SHOP + "/attach", Map.of("vm", "web"), 200);
       assertThat(bed.virsh("dumpxml", "web")).contains("nbd.sock");
       assertThat(attached)
-          .isEqualTo(JsonText.object(bed.run("attach", "shop", "--vm", "web", "--json")));
+          .isEqualTo(JsonMaps.object(bed.run("attach", "shop", "--vm", "web", "--json")));
       assertThat(bed.served.post(SHOP + "/detach", Map.of("vm", "web"), 200))
           .containsEntry("device", "vda");
       assertThat(bed.virsh("dumpxml", "web")).doesNotContain("nbd.sock");

@@ -3,7 +3,6 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.server.client.JsonText;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -46,10 +45,10 @@ record GuestShell(Path agent) {
   private static Map<String, ?> ask(
       SocketChannel channel, BufferedReader answers, String command, Map<String, ?> arguments)
       throws IOException {
-    String order = JsonText.of(Map.of("execute", command, "arguments", arguments));
+    String order = JsonMaps.of(Map.of("execute", command, "arguments", arguments));
     channel.write(StandardCharsets.UTF_8.encode(order + "\n"));
     String answer = answers.readLine();
     assertThat(answer).as(order).contains("\"return\"");
-    return JsonText.object(JsonText.object(answer).get("return"));
+    return JsonMaps.object(JsonMaps.object(answer).get("return"));
   }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiffSpec;
-import io.varve.server.client.JsonText;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -86,6 +85,6 @@ class LeftJobsTest {
     bed.post("/copies", Map.of("what", "p/shop", "to", "q"), 200);
     snapshots("later");
     Map<String, ?> copy = Map.of("what", "p/shop", "to", "q", "noSnapshot", true);
-    assertNamesTheOneJob(JsonText.objects(bed.post("/copies", copy, 200), "copies").getFirst());
+    assertNamesTheOneJob(JsonMaps.objects(bed.post("/copies", copy, 200), "copies").getFirst());
   }
 }

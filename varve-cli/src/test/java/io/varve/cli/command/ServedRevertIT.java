@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.cli.Main;
 import io.varve.cli.Terminal;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskSpec;
@@ -15,7 +16,6 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.serve.Attachments;
-import io.varve.server.RunningVerbs;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
@@ -61,7 +61,7 @@ class ServedRevertIT {
             new ByteArrayOutputStream(),
             Terminal.Tty.NONE,
             Map.of());
-    varve = EngineStart.open(home, terminal, new RunningVerbs());
+    varve = EngineStart.open(home, terminal, ProgressListener.NONE);
     varve.pools().create(PoolSpec.virtual("p", folder.resolve("pool")));
     varve.disks().create("p", "a", DiskSpec.of(64 << 20));
     varve.disks().create("p", "b", DiskSpec.of(64 << 20));

@@ -4,6 +4,8 @@ package io.varve.ops.export;
 import io.varve.api.ApiException;
 import io.varve.api.export.AttachDisk;
 import io.varve.api.export.AttachedDisk;
+import io.varve.api.export.DetachDisk;
+import io.varve.api.export.DetachedDisk;
 import io.varve.api.export.DiskExport;
 import io.varve.api.export.ExportOperations;
 import io.varve.engine.DiskAddress;
@@ -13,6 +15,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
+import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
@@ -28,15 +31,25 @@ public final class ExportHandlers {
     handlers.add(ExportOperations.LIST, (_, context) -> list(context));
     handlers.add(ExportOperations.ATTACH, ExportHandlers::attach);
     handlers.add(
-        ExportOperations.DETACH,
+        ExportOperations.ATTACH_TO_VM,
         (request, context) -> {
-          String word = (request.pool() == null ? "" : request.pool() + "/") + request.disk();
-          return new Detach(context, word, request.force()).run(request.vm(), request.live());
+          String disk = word(request.pool(), request.disk());
+          return attach(new AttachDisk(disk, request.vm(), request.live()), context);
         });
+    Handler<DetachDisk, DetachedDisk> detach =
+        (request, context) ->
+            new Detach(context, word(request.pool(), request.disk()), request.force())
+                .run(request.vm(), request.live());
+    handlers.add(ExportOperations.DETACH, detach);
+    handlers.add(ExportOperations.DETACH_FROM_VM, detach);
     handlers.add(
         ExportOperations.DETACH_WORD,
         (request, context) ->
             new Detach(context, request.word(), request.force()).run(request.vm(), request.live()));
+  }
+
+  private static String word(@Nullable String pool, String disk) {
+    return pool == null ? disk : pool + "/" + disk;
   }
 
   private static List<DiskExport> list(OperationContext context) {

@@ -15,7 +15,7 @@ enum Metric {
   DISK_DAMAGED("1 if the disk or one of its snapshots cannot be read."),
   DISK_SNAPSHOTS("Snapshots of the disk."),
   DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS("When the disk's newest snapshot was taken."),
-  SCHEDULE_FAILED("1 if the schedule cannot take snapshots, or its last attempt failed."),
+  SCHEDULE_FAILED("1 if the schedule cannot take snapshots, or is more than 30 minutes overdue."),
   SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS("When the schedule last succeeded."),
   SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS("When the schedule is due; in the past if it is overdue."),
   REPLICA_FAILED("1 if the last replication failed."),

@@ -18,6 +18,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import java.io.File;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -30,6 +31,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Measures the pools that a request sees. A part that fails does not hide the others.
 public final class MetricsCollector {
+  /// Several runs of the upkeep timer. A snapshot that fails stays due.
+  private static final Duration SCHEDULE_DELAY = Duration.ofMinutes(30);
+
   private final OperationContext context;
   private final Varve varve;
   private final Map<Metric, List<Gauge.Sample>> samples = new EnumMap<>(Metric.class);
@@ -117,7 +121,10 @@ public final class MetricsCollector {
       ScheduleSubject subject = view.schedule().subject();
       Map<String, String> labels =
           Map.of("kind", Enums.word(subject.kind()), "name", subject.name());
-      add(Metric.SCHEDULE_FAILED, labels, view.problem() != null);
+      boolean overdue =
+          view.next() != null
+              && view.next().plus(SCHEDULE_DELAY).isBefore(context.clock().instant());
+      add(Metric.SCHEDULE_FAILED, labels, view.problem() != null || overdue);
       add(Metric.SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS, labels, view.last());
       add(Metric.SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS, labels, view.next());
     }

@@ -3,7 +3,6 @@ package io.varve.server.api;
 
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
-import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.dispatch.Problems;
@@ -30,16 +29,13 @@ public final class Api implements HttpHandler {
 
   private final Authenticator authenticator;
   private final Routes<Endpoint> routes = new Routes<>();
-  private final LegacyRoutes legacy;
 
   public Api(
       Authenticator authenticator,
       Dispatcher dispatcher,
       TrackedRequests tracked,
-      MetricsPage metrics,
-      LegacyRoutes legacy) {
+      MetricsPage metrics) {
     this.authenticator = authenticator;
-    this.legacy = legacy;
     OperationEndpoint operations = new OperationEndpoint(dispatcher, tracked);
     Map<String, List<Operation<?, ?>>> byRoute =
         dispatcher.operations().stream()
@@ -64,11 +60,10 @@ public final class Api implements HttpHandler {
   public void handle(HttpExchange exchange) throws IOException {
     try (Login login = authenticator.authenticate(exchange)) {
       Routes.Match<Endpoint> match = routes.find(exchange.method(), exchange.path());
-      if (match != null) {
-        match.target().serve(exchange, login, match.variables());
-      } else if (!login.caller().has(Permission.ADMINISTER) || !legacy.handle(exchange)) {
+      if (match == null) {
         throw noRoute(exchange);
       }
+      match.target().serve(exchange, login, match.variables());
     } catch (IOException | RuntimeException e) {
       if (exchange.hasBegun()) {
         throw new IOException("the response is incomplete", e);

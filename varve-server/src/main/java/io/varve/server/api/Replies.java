@@ -2,6 +2,7 @@
 package io.varve.server.api;
 
 import io.varve.api.Download;
+import io.varve.api.Located;
 import io.varve.api.Problem;
 import io.varve.api.Response;
 import io.varve.ops.json.ApiJson;
@@ -31,6 +32,10 @@ final class Replies {
 
   static void result(HttpExchange exchange, int status, Response<?> response) throws IOException {
     warn(exchange, response.warnings());
+    if (status == 201 && response.result() instanceof Located created) {
+      String path = ApiProtocol.encode(created.location()).replace("%2F", "/").replace("%40", "@");
+      exchange.setHeader("Location", ApiProtocol.BASE_PATH + path);
+    }
     json(exchange, status, ApiJson.withWarnings(response.result(), response.warnings()));
   }
 

@@ -20,6 +20,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.serve.ExportControl;
 import io.varve.nbd.Export;
 import io.varve.ops.Enums;
+import io.varve.server.remote.ApiClient;
+import io.varve.server.remote.NotConnectedException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -27,10 +29,10 @@ import java.util.List;
 import java.util.Objects;
 
 final class RemoteExports implements ExportControl {
-  private final SocketCall server;
+  private final ApiClient server;
 
   RemoteExports(Path socket) {
-    this.server = new SocketCall(socket);
+    this.server = ApiClient.local(socket);
   }
 
   @Override
@@ -77,7 +79,7 @@ final class RemoteExports implements ExportControl {
       return server.send(operation, request);
     } catch (ApiException e) {
       throw refusal(e.problem());
-    } catch (ServerCall.NobodyThereException e) {
+    } catch (NotConnectedException e) {
       throw ExportControl.noServer(e);
     } catch (IOException e) {
       throw new BusyException(

@@ -16,6 +16,8 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.nbd.Export;
+import io.varve.server.remote.ApiClient;
+import io.varve.server.remote.NotConnectedException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,10 +26,10 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 final class RemoteWriter implements ServingWriter {
-  private final SocketCall server;
+  private final ApiClient server;
 
   RemoteWriter(Path socket) {
-    this.server = new SocketCall(socket);
+    this.server = ApiClient.local(socket);
   }
 
   private <Q extends Record, R> R send(Operation<Q, R> operation, Q request) throws VmException {
@@ -36,7 +38,7 @@ final class RemoteWriter implements ServingWriter {
     } catch (ApiException e) {
       throw new VmException(
           e.problem().detail(), Objects.requireNonNullElse(e.problem().cure(), ""), e);
-    } catch (ServerCall.NobodyThereException e) {
+    } catch (NotConnectedException e) {
       throw new VmGoneException(String.valueOf(e.getMessage()), e);
     } catch (IOException e) {
       throw new NoAnswerException("the server did not answer: " + e.getMessage(), e);

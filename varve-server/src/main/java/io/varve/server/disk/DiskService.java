@@ -2,6 +2,7 @@
 package io.varve.server.disk;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskView;
@@ -11,6 +12,7 @@ import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.serve.ServerEndpoint;
 /// The disk side of a server, independent of protocols. Thread-safe.
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.image.device.DeviceClient;
 import io.varve.image.threads.Together;
@@ -23,6 +25,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +43,9 @@ public final class DiskService implements ServerEndpoint {
   private final ExportManager exports;
   private final LocalWriter writer;
   private final Consumer<String> log;
+
+  /// Jobs are tried every few seconds, and may warn of the same thing each time.
+  private final AtomicReference<String> lastJobWarning = new AtomicReference<>("");
 
   /// @param address by which other processes reach the server
   /// @param socket where clients connect
@@ -185,12 +193,31 @@ public final class DiskService implements ServerEndpoint {
   }
 
   /// Runs the jobs that are waiting on layers of served disks.
-  public void runJobs(Consumer<String> failures) {
+  ///
+  /// @param stopping cancels the running job, which resumes on its next run
+  public void runJobs(Consumer<String> failures, BooleanSupplier stopping) {
     Set<String> read =
         table.entries().stream()
             .map(disk -> disk.known().key().split("@", 2)[0])
             .collect(Collectors.toSet());
-    host.runJobs(disk -> jobUse(disk, read), failures);
+    ProgressListener listener =
+        new ProgressListener() {
+          @Override
+          public void progress(String phase, long doneBytes, long totalBytes) {
+            if (stopping.getAsBoolean()) {
+              throw new CancellationException();
+            }
+          }
+
+          @Override
+          public void warning(String message) {
+            if (!message.equals(lastJobWarning.getAndSet(message))) {
+              log.accept("warning: " + message);
+            }
+          }
+        };
+    DiskHost.of(EngineViews.of(varve).view(listener, Set.of()))
+        .runJobs(disk -> jobUse(disk, read), failures);
   }
 
   private DiskHost.Use jobUse(DiskHost.Known disk, Set<String> read) {

@@ -19,14 +19,20 @@ import javax.net.ssl.X509ExtendedTrustManager;
 
 /// How a client verifies the server: by a pinned certificate or by certificate authorities.
 public final class ServerTrust {
-  private final TrustManager[] managers;
+  /// Shared by all connections, so that those after the first resume its session.
+  private final SSLContext context;
 
-  private ServerTrust(TrustManager... managers) {
-    this.managers = managers;
+  private ServerTrust(TrustManager... managers) throws SSLException {
+    try {
+      context = SSLContext.getInstance("TLS");
+      context.init(null, managers, null);
+    } catch (GeneralSecurityException e) {
+      throw new SSLException(e);
+    }
   }
 
   /// Trusts one certificate, whatever its names and dates.
-  public static ServerTrust pinned(Fingerprint fingerprint) {
+  public static ServerTrust pinned(Fingerprint fingerprint) throws SSLException {
     return new ServerTrust(new PinnedCertificate(fingerprint));
   }
 
@@ -50,13 +56,6 @@ public final class ServerTrust {
   ///
   /// @throws SSLException if the server cannot be verified
   public SSLSocket secure(Socket socket, String host) throws IOException {
-    SSLContext context;
-    try {
-      context = SSLContext.getInstance("TLS");
-      context.init(null, managers, null);
-    } catch (GeneralSecurityException e) {
-      throw new SSLException(e);
-    }
     SSLSocket secure =
         (SSLSocket) context.getSocketFactory().createSocket(socket, host, socket.getPort(), true);
     SSLParameters parameters = secure.getSSLParameters();

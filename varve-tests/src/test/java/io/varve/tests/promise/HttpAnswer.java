@@ -58,6 +58,15 @@ record HttpAnswer(int status, List<String> headers, List<String> body) {
     return headers.stream().anyMatch(header -> header.matches("content-type: [^;]*json.*"));
   }
 
+  String contentType() {
+    String name = "content-type: ";
+    return headers.stream()
+        .filter(each -> each.startsWith(name))
+        .findFirst()
+        .orElse(name)
+        .substring(name.length());
+  }
+
   JsonNode json() {
     return JsonMapper.shared().readTree(body.getFirst());
   }

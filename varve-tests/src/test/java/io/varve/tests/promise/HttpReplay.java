@@ -2,6 +2,7 @@
 package io.varve.tests.promise;
 
 import io.varve.testkit.ToolRun;
+import io.varve.tests.api.OpenApiValidator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,12 +21,14 @@ final class HttpReplay {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final Host host;
+  private final OpenApiValidator validator;
   private final Map<String, String> variables = new HashMap<>();
   private final List<String> transcript = new ArrayList<>();
   private final List<String> differences = new ArrayList<>();
   private HttpAnswer last;
 
-  HttpReplay(Host host) {
+  HttpReplay(Host host, OpenApiValidator validator) {
+    this.validator = validator;
     this.host = host;
     variables.put("folder", host.folder().toString());
   }
@@ -88,7 +91,14 @@ final class HttpReplay {
       curl.addAll(List.of("--data-raw", words[2]));
     }
     curl.add("http://varve" + words[1]);
-    return HttpAnswer.ofCurl(host.curl(curl));
+    HttpAnswer answer = HttpAnswer.ofCurl(host.curl(curl));
+    validator.validate(
+        words[0],
+        words[1],
+        answer.status(),
+        answer.contentType(),
+        String.join("\n", answer.body()));
+    return answer;
   }
 
   private void step(String line) throws IOException {

@@ -4,6 +4,7 @@ package io.varve.tests.promise;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.MemoryFolder;
+import io.varve.tests.api.OpenApiValidator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +34,7 @@ class ReleasedHttpIT {
           HttpAnswer.ofCurl(host.curl(List.of("--include", "http://varve/api/v1/openapi")));
       Released.verify("routes.txt", RouteFacts.of(openapi.json()));
 
-      HttpReplay replay = new HttpReplay(host);
+      HttpReplay replay = new HttpReplay(host, new OpenApiValidator(openapi.json().toString()));
       Released.requireNone(
           replay.replay(Files.readAllLines(TRANSCRIPT)),
           "These responses differ from those of the last release in " + TRANSCRIPT + ":",

@@ -1,164 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.command;
+package io.varve.tests.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.cli.Terminal;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.DiskSession;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
-import io.varve.server.Commands;
-import io.varve.server.DiskServer;
-import io.varve.server.RunningVerbs;
-import io.varve.server.ServeOptions;
-import io.varve.server.client.JsonText;
-import io.varve.server.client.ServeLink;
-import io.varve.server.client.ServerCall;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.json.JsonMapper;
 
-/// The API of a server that runs commands.
-class InsideCommandsTest {
-  @TempDir Path folder;
-  private Path sockets;
+/// How requests on the Unix socket map to operations.
+class ApiOperationsTest extends ApiTest {
   private Varve varve;
-  private DiskServer server;
-  private ServerCall api;
-
-  /// Commands wait for it.
-  private volatile CountDownLatch gate = new CountDownLatch(0);
+  private Http api;
 
   @BeforeEach
-  void start() throws IOException {
-    Path home = Files.createDirectories(folder.resolve("home"));
-    sockets = Files.createTempDirectory("api");
-    RunningVerbs verbs = new RunningVerbs();
-    Terminal terminal =
-        new Terminal(
-            InputStream.nullInputStream(),
-            OutputStream.nullOutputStream(),
-            OutputStream.nullOutputStream(),
-            Terminal.Tty.NONE,
-            Map.of());
-    varve = EngineStart.open(home, terminal, verbs);
-    server =
-        DiskServer.start(
-            varve,
-            new ServeOptions(sockets, home, null, _ -> {}),
-            gated(new InsideCommands(varve, terminal)),
-            verbs);
-    api = new ServerCall(sockets.resolve(ServeLink.SOCKET), Duration.ofSeconds(60));
-    post("/pools", Map.of("name", "p", "folder", folder.resolve("pool").toString()), 201);
-    post("/pools/p/disks", Map.of("name", "a", "size", "8M"), 201);
+  void connect() {
+    varve = bed.varve;
+    api = bed.socket();
   }
 
-  @AfterEach
-  void end() throws IOException {
-    server.close();
-    varve.close();
-    Files.deleteIfExists(sockets.resolve("serve.lock"));
-    Files.delete(sockets);
+  private static String json(Object value) {
+    return JsonMapper.shared().writeValueAsString(value);
   }
 
-  private Commands gated(Commands inside) {
-    return words -> {
-      try {
-        gate.await();
-      } catch (InterruptedException e) {
-        throw new AssertionError(e);
-      }
-      return inside.run(words);
-    };
+  /// @param json text, or a value of another map
+  private static Map<String, Object> object(Object json) {
+    return JsonMapper.shared()
+        .readValue(json instanceof String text ? text : json(json), new TypeReference<>() {});
   }
 
-  /// Asks for an operation that goes on by itself; returns its path.
-  private String begin(String path, Map<String, ?> body) throws IOException {
-    String content = JsonText.of(body);
-    String request =
-        """
-        POST /api/v1%s HTTP/1.1\r
-        Host: varve\r
-        Connection: close\r
-        Prefer: respond-async\r
-        Content-Length: %d\r
-        \r
-        %s\
-        """
-            .formatted(path, content.length(), content);
-    try (SocketChannel channel =
-        SocketChannel.open(UnixDomainSocketAddress.of(sockets.resolve(ServeLink.SOCKET)))) {
-      channel.write(ByteBuffer.wrap(request.getBytes(StandardCharsets.UTF_8)));
-      String answer =
-          new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
-      assertThat(answer).startsWith("HTTP/1.1 202");
-      return "/operations/" + JsonText.object(answer.split("\r\n\r\n", 2)[1]).get("id");
-    }
-  }
-
-  private Map<String, Object> awaitEnd(String operation) throws IOException {
-    while (true) {
-      Map<String, Object> shown = JsonText.object(get(operation).body());
-      if (!List.of("running", "stopping").contains(shown.get("state"))) {
-        return shown;
-      }
-      Thread.onSpinWait();
-    }
-  }
-
-  @Test
-  void anOperationGoesOnByItselfAndCanBeCancelled() throws IOException {
-    try (DiskSession disk = varve.data().open(DiskAddress.disk("p", "a"), true)) {
-      disk.write(0, ByteBuffer.allocate(1 << 20).putLong(0, 7));
-    }
-    Map<String, String> copy = Map.of("to", "p/copy");
-    gate = new CountDownLatch(1);
-    String cancelled = begin("/pools/p/disks/a/copies", copy);
-    assertThat(JsonText.object(get(cancelled).body())).containsEntry("state", "running");
-    assertThat(api.send("DELETE", "/api/v1" + cancelled, null).body()).contains("stopping");
-    gate.countDown();
-    assertThat(awaitEnd(cancelled)).containsEntry("state", "cancelled").containsKey("problem");
-    assertThat(get("/pools/p/disks/copy").status()).isEqualTo(404);
-
-    assertThat(awaitEnd(begin("/pools/p/disks/a/copies", copy)))
-        .containsEntry("state", "done")
-        .hasEntrySatisfying("doneBytes", done -> assertThat((Long) done).isPositive())
-        .containsKey("result");
-    assertThat(get("/pools/p/disks/copy").status()).isEqualTo(200);
+  private static List<Map<String, Object>> objects(Map<String, Object> object, String field) {
+    return ((List<?>) object.get(field)).stream().map(ApiOperationsTest::object).toList();
   }
 
   private Map<String, Object> post(String path, Map<String, ?> body, int status)
       throws IOException {
-    ServerCall.Answer answer = api.send("POST", "/api/v1" + path, JsonText.of(body));
-    assertThat(answer.status()).as(answer.body()).isEqualTo(status);
-    return JsonText.object(answer.body());
+    return object(api.post(path, body).expect(status).body());
   }
 
-  private ServerCall.Answer get(String path) throws IOException {
+  private Http.Answer get(String path) throws IOException {
     return api.send("GET", "/api/v1" + path, null);
   }
 
@@ -169,7 +66,7 @@ class InsideCommandsTest {
         .containsEntry("name", "s");
     assertThat(post("/pools/p/disks/a/snapshots/s/clones", Map.of("name", "b"), 201).toString())
         .contains("p/a@s");
-    assertThat(JsonText.objects(JsonText.object(get("/disks").body()), "disks")).hasSize(2);
+    assertThat(objects(object(get("/disks").body()), "disks")).hasSize(2);
     assertThat(api.send("DELETE", "/api/v1/pools/p/disks/b", null).status()).isEqualTo(200);
     assertThat(get("/pools/p/disks/b").status()).isEqualTo(404);
   }
@@ -204,8 +101,7 @@ class InsideCommandsTest {
         .containsKey("cure");
     assertThat(post("/pools/p/disks", Map.of("name", "c", "size", "8M", "colour", "red"), 400))
         .containsEntry("detail", "createDisk does not accept `colour`");
-    assertThat(post("/jobs/--help/run", Map.of(), 400).get("detail").toString())
-        .contains("begins with a dash");
+    assertThat(post("/jobs/--help/run", Map.of(), 404)).containsEntry("code", "job-not-found");
     assertThat(post("/pools/p/disks", Map.of("name", "c"), 400))
         .containsEntry("detail", "`size` is missing");
   }
@@ -229,8 +125,8 @@ class InsideCommandsTest {
   void aWordThatWasAttachedIsDetachedAsItIsTyped() throws IOException {
     ExportControl running = DiskHost.of(varve).exports();
     running.attach("a");
-    server.exports().add("p");
-    server.exports().add("p/a?*");
+    bed.server.exports().add("p");
+    bed.server.exports().add("p/a?*");
     assertThat(running.detach("a", false)).containsExactly("p");
     assertThat(running.list()).hasSize(1);
     assertThatThrownBy(() -> running.detach("a", false))
@@ -248,7 +144,7 @@ class InsideCommandsTest {
     for (String path : List.of("/pools/p/disks/a/attach", "/pools/p/disks/a/detach")) {
       assertThat(post(path, Map.of("live", true), 400))
           .containsEntry("code", "usage")
-          .containsEntry("detail", "--live needs a VM");
+          .containsEntry("detail", "`live` needs a VM");
     }
     assertThat(post("/pools/p/disks/none/attach", Map.of(), 404))
         .containsEntry("code", "disk-not-found");
@@ -266,7 +162,7 @@ class InsideCommandsTest {
   }
 
   private List<?> found(String path) throws IOException {
-    return JsonText.objects(JsonText.object(get(path).body()), "snapshots");
+    return objects(object(get(path).body()), "snapshots");
   }
 
   @Test
@@ -277,7 +173,7 @@ class InsideCommandsTest {
     Object job = post("/pools/p/disks/b/flatten", Map.of("background", true), 200).get("job");
     String wait = "/jobs/" + job + "/wait";
     assertThat(post(wait, Map.of(), 400)).containsEntry("detail", "`timeout` is missing");
-    assertThat(JsonText.objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
+    assertThat(objects(post(wait, Map.of("timeout", "30s"), 200), "jobs").getFirst())
         .containsEntry("state", "done");
   }
 
@@ -291,10 +187,11 @@ class InsideCommandsTest {
     varve.jobs().setWindow(job, JobWindow.parse(later + "-" + later.plusHours(1)));
     String wait = "/jobs/" + job + "/wait";
 
-    Map<String, Object> ended = awaitEnd(begin(wait, Map.of("timeout", "0s")));
+    Map<String, Object> ended =
+        object(api.awaitEnd(api.async().post(wait, Map.of("timeout", "0s"))).body());
 
     assertThat(ended).containsEntry("state", "done").doesNotContainKey("problem");
-    assertThat(JsonText.objects(JsonText.object(ended.get("result")), "jobs").getFirst())
+    assertThat(objects(object(ended.get("result")), "jobs").getFirst())
         .containsEntry("id", job)
         .containsEntry("state", "waiting");
   }
@@ -304,12 +201,12 @@ class InsideCommandsTest {
     post("/pools/p/disks/a/snapshots", Map.of("name", "s1"), 201);
     post("/pools/p/disks/a/snapshots", Map.of("name", "s2"), 201);
     String diff = "/pools/p/disks/a/snapshots/s1/diff?to=";
-    assertThat(JsonText.object(get(diff + "s2").body())).containsEntry("to", "p/a@s2");
+    assertThat(object(get(diff + "s2").body())).containsEntry("to", "p/a@s2");
     assertThat(get(diff + "s3").body()).contains("disk-not-found", "Write @SNAP");
 
     post("/pools/p/disks/a/snapshots/s1/clones", Map.of("name", "s2"), 201);
-    assertThat(JsonText.object(get(diff + "s2").body())).containsEntry("to", "s2");
-    assertThat(JsonText.object(get(diff + "@s2").body())).containsEntry("to", "p/a@s2");
+    assertThat(object(get(diff + "s2").body())).containsEntry("to", "s2");
+    assertThat(object(get(diff + "@s2").body())).containsEntry("to", "p/a@s2");
   }
 
   @Test
@@ -348,7 +245,7 @@ class InsideCommandsTest {
       Map<String, String> body = Map.of("name", "s" + number++, "description", text);
       post("/pools/p/disks/a/snapshots", body, 201);
       String shown = get("/pools/p/disks/a/snapshots/" + body.get("name")).body();
-      Object kept = JsonText.object(JsonText.object(shown).get("remark")).get("description");
+      Object kept = object(object(shown).get("remark")).get("description");
       assertThat(kept == null ? "" : kept).isEqualTo(text);
     }
   }
@@ -363,8 +260,7 @@ class InsideCommandsTest {
   void aDiskShrinksOnlyWhereTheRequestAllowsIt() throws IOException {
     String path = "/api/v1/pools/p/disks/a/size";
     for (boolean shrink : List.of(false, true)) {
-      ServerCall.Answer answer =
-          api.send("PUT", path, JsonText.of(Map.of("size", "4M", "shrink", shrink)));
+      Http.Answer answer = api.send("PUT", path, json(Map.of("size", "4M", "shrink", shrink)));
       assertThat(answer.status() == 200).as(answer.body()).isEqualTo(shrink);
     }
   }
@@ -382,8 +278,8 @@ class InsideCommandsTest {
   @Test
   void aListGivesItsOptionOnceForEachValue() throws IOException {
     for (String name : List.of("x", "y", "z")) {
-      String body = JsonText.of(Map.of("file", folder + "/" + name, "format", "qcow2"));
-      assertThat(api.send("POST", "/api/v1/pools/p/disks/a/exports", body).isGood()).isTrue();
+      String body = json(Map.of("file", folder + "/" + name, "format", "qcow2"));
+      assertThat(api.send("POST", "/api/v1/pools/p/disks/a/exports", body).status()).isIn(200, 201);
     }
     String first = folder + "/x";
     post("/pools/p/adoptions", Map.of("name", "x", "file", first, "also", List.of("y=y")), 400);
@@ -395,7 +291,7 @@ class InsideCommandsTest {
   @Test
   void falseTurnsASettingOff() throws IOException {
     for (boolean on : List.of(true, false)) {
-      String body = JsonText.of(Map.of("what", "p", "keep", "24h", "quiesce", on));
+      String body = json(Map.of("what", "p", "keep", "24h", "quiesce", on));
       assertThat(api.send("POST", "/api/v1/schedules", body).body())
           .containsPattern("\"quiesce\" ?: ?" + on);
     }

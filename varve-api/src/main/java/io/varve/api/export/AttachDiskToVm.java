@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.export;
+
+import io.varve.api.AdminOnly;
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Exports a disk, and optionally adds it to a VM.")
+public record AttachDiskToVm(
+    @Nullable String pool,
+    @Doc("A disk, optionally with @SNAPSHOT.") String disk,
+    @AdminOnly @Doc("A registered VM or a libvirt domain whose definition is changed too.")
+        @Nullable String vm,
+    @Doc("Also change the devices of the running VM.") boolean live) {}

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+# Alert rules for the series of /metrics and of "varve metrics". Copy the file to change thresholds.
+groups:
+  - name: varve
+    rules:
+      - alert: VarvePoolDown
+        expr: varve_pool_up == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Pool {{ $labels.pool }} cannot be used
+          description: "Run: varve doctor {{ $labels.pool }}"
+
+      - alert: VarveDiskDamaged
+        expr: varve_disk_damaged == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Disk {{ $labels.name }} or one of its snapshots cannot be read
+          description: "Run: varve doctor {{ $labels.pool }}"
+
+      # By default, schedules take no more snapshots when 10% are left.
+      - alert: VarvePoolSpaceLow
+        expr: varve_pool_free_bytes / varve_pool_capacity_bytes < 0.15
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Pool {{ $labels.pool }} has {{ $value | humanizePercentage }} free space
+          description: "Run: varve snapshot find --by space"
+
+      - alert: VarvePoolAlmostFull
+        expr: varve_pool_free_bytes / varve_pool_capacity_bytes < 0.05
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Pool {{ $labels.pool }} has {{ $value | humanizePercentage }} free space
+          description: Guests pause when it is full. Delete snapshots or grow the file system.
+
+      # The second condition covers a schedule that has never succeeded, and so is always due now.
+      - alert: VarveScheduleFailed
+        expr: varve_schedule_failed == 1 or varve_schedule_next_run_timestamp_seconds <= time()
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The schedule of {{ $labels.kind }} {{ $labels.name }} takes no snapshots
+          description: "Run: varve schedule list; journalctl -u varve-upkeep"
+
+      # A schedule skips a disk that has not changed, so this is for information.
+      - alert: VarveSnapshotOld
+        expr: time() - varve_disk_newest_snapshot_timestamp_seconds > 7 * 86400
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: The newest snapshot of {{ $labels.name }} is {{ $value | humanizeDuration }} old
+          description: "Run: varve schedule list"
+
+      - alert: VarveReplicationFailed
+        expr: varve_replica_failed == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Replication of {{ $labels.name }} to {{ $labels.to }} fails
+          description: "Run: varve copy list"
+
+      - alert: VarveReplicaStale
+        expr: >-
+          time() - varve_replica_updated_timestamp_seconds > 26 * 3600
+          and varve_replica_followed == 1
+          and varve_replica_snapshots_behind > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The replica of {{ $labels.name }} at {{ $labels.to }} is more than a day behind
+          description: "Run: varve copy list"
+
+      - alert: VarveJobFailed
+        expr: varve_jobs{state=~"failed|blocked"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Pool {{ $labels.pool }} has {{ $value }} {{ $labels.state }} jobs
+          description: "Run: varve job list --all"
+
+      # libvirt refuses to start a VM whose chain has more than 200 backing files.
+      - alert: VarveChainDeep
+        expr: varve_disk_layers > 180
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Disk {{ $labels.name }} has {{ $value }} layers
+          description: Delete snapshots, or serve the disk with varve serve.
+
+      - alert: VarveMetricsIncomplete
+        expr: varve_collector_failed == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: Some metrics of {{ $labels.collector }} are missing
+          description: "Run: varve metrics, and read its warnings"

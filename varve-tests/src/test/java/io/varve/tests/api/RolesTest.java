@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.api;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import io.varve.api.Download;
+import io.varve.api.HostPath;
+import io.varve.api.Operation;
+import io.varve.api.Role;
+import io.varve.engine.DiskAddress;
+import io.varve.ops.json.ApiJson;
+import io.varve.ops.json.RecordFields;
+import io.varve.ops.json.RequestCodec;
+import io.varve.tests.vm.TestVm;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/// Sends every operation over TLS with every role, with none, and with a token for another pool.
+class RolesTest extends ApiTest {
+  // These lists are the policy, stated independently of the descriptors. An operation that is in
+  // none of them must be a GET, and is open to viewers.
+  private static final Set<String> ADMIN =
+      words(
+          """
+          addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
+          createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
+          importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
+          removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile
+          unregisterDisk
+          """);
+  private static final Set<String> OPERATOR =
+      words(
+          """
+          attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
+          cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
+          createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm
+          deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone
+          forgetCopy holdSnapshot listFiles pauseJob previewRevert probeIo promoteClone readDisk
+          releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
+          resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
+          showDiskPath snapshotVm streamChanges undeleteDisk undeleteSnapshot writeDisk zeroRange
+          """);
+  private static final Set<String> VIEWER_BUT_NO_GET =
+      words(
+          """
+          planDiskDeletion previewDiskDeletion previewFlatten previewResize previewSnapshotDeletion
+          previewSnapshotDeletions previewVmDeletion previewVmRevert previewVmSnapshotDeletion
+          selectSnapshots
+          """);
+
+  /// Fields that get a value even though they are optional.
+  private static final Set<String> TARGETS = words("pool disks snapshots jobs");
+
+  private static final List<Operation<?, ?>> OPERATIONS = descriptors();
+
+  private static Set<String> words(String text) {
+    return Set.of(text.strip().split("\\s+"));
+  }
+
+  private static List<Operation<?, ?>> descriptors() {
+    List<Operation<?, ?>> all = new ArrayList<>();
+    for (var type : new ClassFileImporter().importPackages("io.varve.api")) {
+      for (Field field : type.reflect().getFields()) {
+        if (field.getType() == Operation.class && Modifier.isStatic(field.getModifiers())) {
+          try {
+            all.add((Operation<?, ?>) field.get(null));
+          } catch (IllegalAccessException e) {
+            throw new AssertionError(e);
+          }
+        }
+      }
+    }
+    all.sort(Comparator.comparing(Operation::id));
+    return all;
+  }
+
+  private static Role expectedRole(Operation<?, ?> operation) {
+    if (ADMIN.contains(operation.id())) {
+      return Role.ADMIN;
+    }
+    return OPERATOR.contains(operation.id()) ? Role.OPERATOR : Role.VIEWER;
+  }
+
+  /// What requests name.
+  ///
+  /// @param pool `-` to find the disk by its name
+  private record Target(String pool, String disk, String job) {
+    String address() {
+      return pool.equals("-") ? disk : pool + "/" + disk;
+    }
+  }
+
+  private String sample(RecordComponent field, Target target) {
+    if (field.isAnnotationPresent(HostPath.class)) {
+      return folder.resolve("absent/file").toString();
+    }
+    if (field.getType().isEnum()) {
+      return ApiJson.tree(field.getType().getEnumConstants()[0]).asString();
+    }
+    return switch (field.getName()) {
+      case "pool" -> target.pool();
+      case "disk", "vm" -> target.disk();
+      case "disks", "what", "word" -> target.address();
+      case "snapshot" -> "s";
+      case "snapshots" -> target.address() + "@s";
+      case "job", "jobs" -> target.job();
+      case "to" -> "p/new";
+      case "size" -> "16M";
+      case "offset", "length" -> "512";
+      case "timeout" -> "0s";
+      case "keep" -> "24h";
+      case "path" -> "/";
+      case "address" -> "qmp:" + folder.resolve("absent.qmp");
+      default -> "new";
+    };
+  }
+
+  private <Q extends Record> RequestCodec.Encoded request(
+      Operation<Q, ?> operation, Target target) {
+    Map<String, String> path = new HashMap<>();
+    ObjectNode fields = JsonMapper.shared().createObjectNode();
+    for (RecordComponent field : operation.requestType().getRecordComponents()) {
+      String name = field.getName();
+      boolean anyPool = name.equals("pool") && target.pool().equals("-");
+      if (operation.inPath(name)) {
+        path.put(name, anyPool && !RecordFields.isOptional(field) ? "q" : sample(field, target));
+      } else if (!RecordFields.isOptional(field) || (TARGETS.contains(name) && !anyPool)) {
+        fields.put(RecordFields.name(field), sample(field, target));
+      }
+    }
+    return RequestCodec.encode(operation, RequestCodec.decode(operation, path, fields));
+  }
+
+  private Http.Answer send(Http caller, Operation<?, ?> operation, Target target)
+      throws IOException {
+    RequestCodec.Encoded request = request(operation, target);
+    return caller.send(request.method(), "/api/v1" + request.target(), request.body());
+  }
+
+  @Test
+  void eachOperationHasAStatedRole() {
+    assertThat(OPERATIONS.stream().map(Operation::id))
+        .doesNotHaveDuplicates()
+        .containsAll(ADMIN)
+        .containsAll(OPERATOR);
+    assertThat(OPERATIONS)
+        .filteredOn(each -> expectedRole(each) == Role.VIEWER && !each.method().equals("GET"))
+        .map(Operation::id)
+        .as("operations that are no GET, and that this test does not restrict")
+        .containsExactlyInAnyOrderElementsOf(VIEWER_BUT_NO_GET);
+    assertThat(OPERATIONS)
+        .filteredOn(each -> each.resultType() == Download.class)
+        .allMatch(each -> expectedRole(each) != Role.VIEWER, "is closed to viewers");
+  }
+
+  @Test
+  void eachOperationAdmitsExactlyItsRoles() throws IOException {
+    Target nothing = new Target("none", "none", "00000000");
+    Http anonymous = bed.https(null);
+    for (Operation<?, ?> operation : OPERATIONS) {
+      assertThat(send(anonymous, operation, nothing).status()).as(operation.id()).isEqualTo(401);
+    }
+    anonymous.send("GET", "/metrics", null).expect(401);
+    List<String> wrong = new ArrayList<>();
+    for (Role role : Role.values()) {
+      Http caller = bed.https(bed.token(role.name(), role.name()));
+      for (Operation<?, ?> operation : OPERATIONS) {
+        Http.Answer answer = send(caller, operation, nothing);
+        boolean right =
+            role.compareTo(expectedRole(operation)) < 0
+                ? answer.status() == 403
+                : !Set.of(401, 403, 405, 500).contains(answer.status())
+                    && !answer.body().contains("no such resource");
+        if (!right) {
+          wrong.add(
+              "%s, %s: %d %s".formatted(role, operation.id(), answer.status(), answer.body()));
+        }
+      }
+    }
+    assertThat(wrong).isEmpty();
+  }
+
+  /// Fills the pool `q` with one of everything. Requests never name the disk `zebra`.
+  private Target populate() throws IOException {
+    bed.pool("q", "vault");
+    for (String line :
+        List.of(
+            "disk write vault 0 --pattern 7 --length 64K",
+            "snapshot create vault@s",
+            "clone fast vault@s zebra",
+            "clone flatten zebra --background",
+            "schedule set q/zebra --keep 24h",
+            "attach q/zebra")) {
+      bed.local.ok(line.split(" "));
+    }
+    String job = bed.varve.jobs().list("q", false).getFirst().id().toString();
+    bed.varve.jobs().pause(job);
+    return new Target("q", "vault", job);
+  }
+
+  /// The names and contents of a pool's layers, and its rows as the API shows them.
+  private List<String> state() throws IOException {
+    List<String> state = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(folder.resolve("folder-of-q"))) {
+      for (Path file : files.filter(each -> each.toString().endsWith(".qcow2")).sorted().toList()) {
+        state.add(file + " " + Arrays.hashCode(Files.readAllBytes(file)));
+      }
+    }
+    for (String path : List.of("/pools/q/snapshots", "/jobs?all=true")) {
+      state.add(bed.socket().get(path).expect(200).body());
+    }
+    bed.varve.schedules().list().forEach(each -> state.add(each.schedule().toString()));
+    bed.server.exports().list().forEach(each -> state.add(each.disk()));
+    return state;
+  }
+
+  @Test
+  void aViewerChangesNothing() throws IOException {
+    Target target = populate();
+    List<String> before = state();
+    Http viewer = bed.https(bed.token("eye", "viewer"));
+    for (Operation<?, ?> operation : OPERATIONS) {
+      assertThat(send(viewer, operation, target).status()).as(operation.id()).isNotEqualTo(500);
+    }
+    assertThat(state()).isEqualTo(before);
+  }
+
+  @Test
+  void aTokenOfAnotherPoolSeesAndChangesNothing() throws IOException {
+    Target named = populate();
+    Path layer = bed.varve.disks().show(DiskAddress.parse("q/vault")).file();
+    TestVm vm = new TestVm("roles", layer);
+    bed.local.ok("vm", "add", "vault", vm.address());
+    bed.socket().awaitEnd(bed.socket().async().post("/pools/q/disks/zebra/check", Map.of()));
+    List<String> before = state();
+    List<String> secrets = List.of("zebra", "folder-of-q", layer.getFileName().toString());
+    Http outsider = bed.https(bed.token("outsider", "operator", "--pool", "p"));
+    List<String> wrong = new ArrayList<>();
+    for (Target target : List.of(named, new Target("-", named.disk(), named.job()))) {
+      for (Operation<?, ?> operation : OPERATIONS) {
+        RequestCodec.Encoded request = request(operation, target);
+        Http.Answer answer = send(outsider, operation, target);
+        String asked = request.target() + request.body();
+        boolean namesIt = asked.contains(named.disk()) || asked.contains(named.job());
+        String shown = answer.body() + answer.header("Varve-Warnings");
+        if (answer.status() == 500
+            || (namesIt && answer.status() < 400)
+            || secrets.stream().anyMatch(shown::contains)) {
+          wrong.add("%s %s: %d %s".formatted(operation.id(), asked, answer.status(), shown));
+        }
+      }
+    }
+    assertThat(wrong).isEmpty();
+    assertThat(outsider.get("/vms").body()).doesNotContain("vault");
+    assertThat(outsider.send("GET", "/metrics", null).body())
+        .contains("name=\"p/a\"")
+        .doesNotContain("zebra", "pool=\"q\"");
+    assertThat(state()).isEqualTo(before);
+    vm.end();
+  }
+
+  @Test
+  void anOperatorCannotNameHostPathsOrSshTargets() throws IOException {
+    Http operator = bed.https(bed.token("op", "operator"));
+    String file = Files.writeString(folder.resolve("file"), "x").toString();
+    operator.post("/pools/p/disks/a/write", Map.of("offset", 0, "from", file)).expect(403);
+    operator.post("/copies", Map.of("what", "p/a", "to", "ssh://" + bed.server.url().getAuthority() + "/p")).expect(403);
+    operator.async().post("/exports", Map.of("disk", "p/a", "vm", "web")).expect(403);
+  }
+}

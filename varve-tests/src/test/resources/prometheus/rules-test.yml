@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+# Input for "promtool test rules": each alert fires for the series "bad", and none for "good".
+rule_files:
+  - ../../../../../varve-dist/src/main/prometheus/varve.rules.yml
+evaluation_interval: 4m
+tests:
+  - interval: 4m
+    input_series:
+      - {series: 'varve_pool_up{name="bad"}', values: 0x40}
+      - {series: 'varve_pool_up{name="good"}', values: 1x40}
+      - {series: 'varve_disk_damaged{name="bad"}', values: 1x40}
+      - {series: 'varve_disk_damaged{name="good"}', values: 0x40}
+      - {series: 'varve_pool_free_bytes{name="bad"}', values: 4x40}
+      - {series: 'varve_pool_free_bytes{name="good"}', values: 16x40}
+      - {series: 'varve_pool_capacity_bytes{name="bad"}', values: 100x40}
+      - {series: 'varve_pool_capacity_bytes{name="good"}', values: 100x40}
+      - {series: 'varve_schedule_failed{name="bad"}', values: 0x40}
+      - {series: 'varve_schedule_failed{name="good"}', values: 0x40}
+      - {series: 'varve_schedule_next_run_timestamp_seconds{name="bad"}', values: 0+240x40}
+      - {series: 'varve_schedule_next_run_timestamp_seconds{name="good"}', values: 600+240x40}
+      - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="bad"}', values: -700000x40}
+      - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="good"}', values: 0x40}
+      - {series: 'varve_replica_failed{name="bad"}', values: 1x40}
+      - {series: 'varve_replica_failed{name="good"}', values: 0x40}
+      - {series: 'varve_replica_updated_timestamp_seconds{name="bad"}', values: -100000x40}
+      - {series: 'varve_replica_updated_timestamp_seconds{name="good"}', values: -100000x40}
+      - {series: 'varve_replica_followed{name="bad"}', values: 1x40}
+      - {series: 'varve_replica_followed{name="good"}', values: 1x40}
+      - {series: 'varve_replica_snapshots_behind{name="bad"}', values: 1x40}
+      - {series: 'varve_replica_snapshots_behind{name="good"}', values: 0x40}
+      - {series: 'varve_jobs{name="bad",state="failed"}', values: 1x40}
+      - {series: 'varve_jobs{name="good",state="queued"}', values: 1x40}
+      - {series: 'varve_disk_layers{name="bad"}', values: 181x40}
+      - {series: 'varve_disk_layers{name="good"}', values: 180x40}
+      - {series: 'varve_collector_failed{name="bad"}', values: 1x40}
+      - {series: 'varve_collector_failed{name="good"}', values: 0x40}
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{name="bad"}', value: 11}
