@@ -13,6 +13,8 @@ import io.varve.api.export.DetachedDisk;
 import io.varve.api.export.ExportOperations;
 import io.varve.engine.BusyException;
 import io.varve.engine.Varve;
+import io.varve.engine.model.ApplySpec;
+import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -25,6 +27,8 @@ import io.varve.nbd.NbdClient;
 import io.varve.ops.Caller;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.client.ServeLink;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -140,6 +144,29 @@ class AttachmentIT {
       assertThat(read(guest)).isEqualTo(7);
       assertThat(bed.states("a")).containsExactly(AttachmentState.CONNECTED);
     }
+  }
+
+  @Test
+  void aDiffStreamDoesNotMoveADiskBeneathAWaitingGuest() throws IOException {
+    bed.verbs.data().write(at("a"), 0, new ByteArrayInputStream(new byte[] {3}), 1);
+    bed.verbs.snapshots().create(at("a"), "t", SnapshotKindChoice.AUTO);
+    ByteArrayOutputStream full = new ByteArrayOutputStream();
+    ByteArrayOutputStream changes = new ByteArrayOutputStream();
+    bed.verbs.diffs().send(null, at("a@s"), DiffSpec.USUAL, full);
+    bed.verbs.diffs().send(at("a@s"), at("a@t"), DiffSpec.USUAL, changes);
+    bed.verbs
+        .diffs()
+        .apply(at("p/b"), new ByteArrayInputStream(full.toByteArray()), ApplySpec.USUAL);
+    bed.server.exports().attach("p/b");
+    NbdClient guest = bed.connect("p/b");
+    bed.end();
+    ServerBed.abandon(guest);
+    assertThatThrownBy(() ->
+            bed.verbs
+                .diffs()
+                .apply(at("b"), new ByteArrayInputStream(changes.toByteArray()), ApplySpec.USUAL))
+        .hasMessageContaining("waiting to reconnect");
+    assertThat(bed.read("b", 0)).isZero();
   }
 
   @Test

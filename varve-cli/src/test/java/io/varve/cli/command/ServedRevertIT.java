@@ -69,7 +69,8 @@ class ServedRevertIT {
   }
 
   private void startServer() throws IOException, InterruptedException {
-    Files.deleteIfExists(api());
+    Path disks = sockets.resolve("nbd.sock");
+    Files.deleteIfExists(disks);
     server =
         new ProcessBuilder(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -86,7 +87,7 @@ class ServedRevertIT {
             .redirectError(Redirect.INHERIT)
             .redirectOutput(Redirect.INHERIT)
             .start();
-    while (!Files.exists(api())) {
+    while (!Files.exists(disks)) {
       assertThat(server.isAlive()).isTrue();
       Thread.sleep(20);
     }

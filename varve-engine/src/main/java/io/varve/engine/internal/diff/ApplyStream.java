@@ -154,6 +154,7 @@ public final class ApplyStream {
 
   private ApplyOutcome applyInside(ApplyInside inside, DiffReader stream, Resolver.Found found)
       throws IOException {
+    parts.verbs().requireNoGuest(List.of(found));
     InternalSnapshot there = inside.there(found);
     if (there != null) {
       readToEnd(stream);
@@ -414,6 +415,7 @@ public final class ApplyStream {
   }
 
   private void revert(Resolver.Found found, SnapshotRow to) throws IOException {
+    parts.verbs().requireNoGuest(List.of(found));
     LayerRow layer = parts.context().read(tx -> Layers.require(tx, to.layer()));
     parts.revert().revert(found, layer, spec.keepAs());
     parts.reaper().collect(found.site(), found.disk().family(), false);
