@@ -4,12 +4,12 @@ package io.varve.server;
 import io.varve.server.disk.DiskService;
 import java.io.IOException;
 import java.time.Duration;
-/// The server's background threads: jobs, revocations, and the recovery of disks and guests.
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
+/// The server's background threads: jobs, revocations, and the recovery of disks and guests.
 final class Upkeep {
   private static final Duration PERIOD = Duration.ofSeconds(2);
   private static final Duration REVOCATION_PERIOD = Duration.ofMillis(500);

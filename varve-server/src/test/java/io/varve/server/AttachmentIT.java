@@ -2,7 +2,6 @@
 package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
-/// Attachments as other homes and hosts see them. This process is the guest.
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -47,6 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/// Attachments as other homes and hosts see them. This process is the guest.
 @Tag("interop")
 class AttachmentIT {
   private static final long SIZE = 1 << 20;

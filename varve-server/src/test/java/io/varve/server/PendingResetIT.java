@@ -2,7 +2,6 @@
 package io.varve.server;
 
 import static io.varve.server.ServerBed.at;
-/// A revert of a running VM stops halfway, and the next server completes it.
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// A revert of a running VM stops halfway, and the next server completes it.
 class PendingResetIT {
   @TempDir Path folder;
   private ServerBed bed;

@@ -7,13 +7,13 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmState;
 import java.lang.reflect.InvocationHandler;
-/// A guest at the address `scripted:SOCKET` that has the disk `p/a` from that socket. It records
-/// what it is told, and can refuse one command.
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
+/// A guest at the address `scripted:SOCKET` that has the disk `p/a` from that socket. It records
+/// what it is told, and can refuse one command.
 public final class ScriptedGuest implements VmLink {
   static final List<String> COMMANDS = new CopyOnWriteArrayList<>();
   static volatile String refused = "";

@@ -2,6 +2,9 @@
 package io.varve.api.export;
 
 import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
 /// A call of a `ServingWriter` method.
 ///
 /// | `order` | fields |
@@ -11,9 +14,6 @@ import java.util.List;
 /// | `settle` | |
 /// | `keep` | `disks` |
 /// | `revert` | `vm`, `disks`, `snapshot`, `keepAs` |
-import java.util.UUID;
-import org.jspecify.annotations.Nullable;
-
 public record WriterRequest(
     String order,
     List<Layer> layers,

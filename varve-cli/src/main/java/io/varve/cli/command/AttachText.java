@@ -2,10 +2,10 @@
 package io.varve.cli.command;
 
 import io.varve.api.export.AttachedDisk;
-/// The output of `attach`.
 import io.varve.image.words.ShellWord;
 import java.util.List;
 
+/// The output of `attach`.
 record AttachText(AttachedDisk result) {
   /// A suffix that states when a change of the stored definition takes effect.
   static String when(boolean restartNeeded) {

@@ -2,6 +2,10 @@
 package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
 /// A row in a pool that records that a server has a disk for a guest. A disk has at most one that
 /// is not revoked. See [AttachmentState] for the transitions.
 ///
@@ -10,10 +14,6 @@ import io.varve.engine.DiskAddress;
 /// @param clients the processes that have cached the disk's content: connected, awaited or evicted
 /// @param reset the guest to reset and resume; not null exactly in [AttachmentState#RESET_PENDING]
 /// @param content how the disk relates to what those processes have cached
-import java.util.Set;
-import java.util.UUID;
-import org.jspecify.annotations.Nullable;
-
 public record Attachment(
     UUID epoch,
     UUID pool,

@@ -3,14 +3,14 @@ package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-/// Reads and changes the attachment rows of all pools. Thread-safe; throws
-/// [io.varve.engine.VarveException].
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
+/// Reads and changes the attachment rows of all pools. Thread-safe; throws
+/// [io.varve.engine.VarveException].
 public interface Attachments {
   /// Of an engine that [Varve#open] returned.
   static Attachments of(Varve engine) {

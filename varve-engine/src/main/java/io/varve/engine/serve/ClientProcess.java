@@ -2,13 +2,13 @@
 package io.varve.engine.serve;
 
 import java.io.IOException;
-/// The process behind a client connection, on the host and boot of its [Attachment].
-///
-/// @param started in clock ticks since boot; distinguishes it from a later process with this ID
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
+/// The process behind a client connection, on the host and boot of its [Attachment].
+///
+/// @param started in clock ticks since boot; distinguishes it from a later process with this ID
 public record ClientProcess(long pid, long started) {
   /// Stands for all clients whose process the server cannot see, such as those in other containers.
   public static final ClientProcess UNKNOWN = new ClientProcess(0, 0);

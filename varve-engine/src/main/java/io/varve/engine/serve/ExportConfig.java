@@ -13,11 +13,11 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-/// The disks, pools and patterns that a home's server exports. This is configuration: an export
-/// becomes an [Attachment] only when a client connects. Thread-safe.
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
+/// The disks, pools and patterns that a home's server exports. This is configuration: an export
+/// becomes an [Attachment] only when a client connects. Thread-safe.
 public final class ExportConfig {
   private final Path file;
 

@@ -6,9 +6,9 @@ import io.varve.engine.ProblemCode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-/// Changes which disks a server exports. Thread-safe; throws [io.varve.engine.VarveException].
 import org.jspecify.annotations.Nullable;
 
+/// Changes which disks a server exports. Thread-safe; throws [io.varve.engine.VarveException].
 public interface ExportControl {
   /// @param disk the address of a disk or snapshot, which is also its export name
   /// @param socket where clients connect

@@ -2,11 +2,11 @@
 package io.varve.engine.vm;
 
 import java.time.Duration;
-/// A disk writer that serves its disks to guests in other processes: `varve serve`. The device name
-/// of a disk is its ID. Thread-safe.
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// A disk writer that serves its disks to guests in other processes: `varve serve`. The device name
+/// of a disk is its ID. Thread-safe.
 public interface ServingWriter extends DiskWriter {
   /// @param address of the disk, or of the snapshot that a client reads
   /// @param clients the number of connections

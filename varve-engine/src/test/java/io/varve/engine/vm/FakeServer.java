@@ -5,10 +5,10 @@ import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.ServerEndpoint;
 import java.time.Duration;
 import java.util.List;
-/// A [FakeVm] in the role of a server that has just started: it has its disks open, but reports
-/// them only after some requests.
 import org.jspecify.annotations.Nullable;
 
+/// A [FakeVm] in the role of a server that has just started: it has its disks open, but reports
+/// them only after some requests.
 record FakeServer(FakeVm vm) implements ServerEndpoint, ServingWriter {
   @Override
   public ServingWriter writer() {

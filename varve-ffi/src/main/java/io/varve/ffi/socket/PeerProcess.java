@@ -2,9 +2,6 @@
 package io.varve.ffi.socket;
 
 import java.io.IOException;
-/// Finds the process at the other end of a unix socket. The JDK reports the peer's user but not its
-/// process, and hides the descriptor. So this marks the socket with a linger time, which has no
-/// effect on a unix socket, and searches the process's descriptors for the mark.
 import java.net.StandardSocketOptions;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -12,6 +9,9 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
+/// Finds the process at the other end of a unix socket. The JDK reports the peer's user but not its
+/// process, and hides the descriptor. So this marks the socket with a linger time, which has no
+/// effect on a unix socket, and searches the process's descriptors for the mark.
 public final class PeerProcess {
   private static final int SO_LINGER = 13;
   private static final int SO_PEERCRED = 17;

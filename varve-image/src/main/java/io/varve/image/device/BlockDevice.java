@@ -3,16 +3,16 @@ package io.varve.image.device;
 
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /// A disk as a protocol front end sees it. A front end only decodes requests and checks that their
 /// ranges are inside [#size()].
 ///
 /// **Threads.** Any. A read sees every write that returned before it began.
 ///
 /// **Errors.** An `IOException` fails one request; later requests may succeed.
-import java.nio.ByteBuffer;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-
 public interface BlockDevice {
   /// The size in bytes.
   long size();

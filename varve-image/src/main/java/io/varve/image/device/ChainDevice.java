@@ -12,11 +12,11 @@ import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.bitmap.BitmapState;
 import java.io.IOException;
-/// A chain as a block device. The caller owns the chain, which may gain and lose layers meanwhile.
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// A chain as a block device. The caller owns the chain, which may gain and lose layers meanwhile.
 public final class ChainDevice implements BlockDevice {
   private final Chain chain;
   private final boolean readOnly;

@@ -6,11 +6,11 @@ import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import io.varve.nbd.Export;
 import java.io.Closeable;
 import java.io.IOException;
-/// The NBD front end of a [BlockDevice], for one connection.
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.Stream;
 
+/// The NBD front end of a [BlockDevice], for one connection.
 public final class DeviceExport implements Export {
   /// The limit for one cache request, because the server waits for requests when it stops.
   private static final long MAX_CACHED = 32 << 20;

@@ -15,11 +15,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /// One detach request.
 ///
 /// @param word a disk, a snapshot, a pool or a pattern
-import org.jspecify.annotations.Nullable;
-
 record Detach(OperationContext context, String word, boolean force) {
   private static final Duration POLL = Duration.ofMillis(50);
   private static final int MAX_POLLS = 100;

@@ -20,10 +20,10 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.util.List;
-/// Lists and adds exports. A VM's definition is changed by the process that runs the handler, since
-/// the server's user may have no access to libvirt.
 import org.jspecify.annotations.Nullable;
 
+/// Lists and adds exports. A VM's definition is changed by the process that runs the handler, since
+/// the server's user may have no access to libvirt.
 public final class ExportHandlers {
   private ExportHandlers() {}
 

@@ -15,7 +15,6 @@ import io.varve.api.pool.PoolRequest;
 import io.varve.engine.Pools;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolKind;
-/// Registers the handlers of [PoolOperations], and has those that create, show and forget pools.
 import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
@@ -34,6 +33,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.BiFunction;
 
+/// Registers the handlers of [PoolOperations], and has those that create, show and forget pools.
 public final class PoolHandlers {
   private PoolHandlers() {}
 

@@ -16,7 +16,6 @@ import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
-/// Registers the handlers of [ScheduleOperations], and has those that set and list schedules.
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.ops.Enums;
@@ -32,6 +31,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
+/// Registers the handlers of [ScheduleOperations], and has those that set and list schedules.
 public final class ScheduleHandlers {
   private ScheduleHandlers() {}
 

@@ -5,12 +5,12 @@ import io.varve.api.Problem;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.engine.model.UpkeepEvent;
-/// Records what upkeep did in the audit log, with the schedule as the actor.
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.stream.Collectors;
 
+/// Records what upkeep did in the audit log, with the schedule as the actor.
 record UpkeepAudit(OperationContext context) {
   void scheduled(UpkeepEvent event) {
     boolean vm = event.subject().startsWith("VM ");

@@ -10,7 +10,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
-/// One upkeep: schedules and retention first, then replication, then jobs.
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.job.JobResults;
@@ -25,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
+/// One upkeep: schedules and retention first, then replication, then jobs.
 final class UpkeepTask {
   /// How often schedules are checked while replication and jobs run, which may take hours.
   private static final int RECHECK_SECONDS = 60;

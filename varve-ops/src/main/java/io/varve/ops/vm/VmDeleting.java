@@ -12,10 +12,6 @@ import io.varve.engine.Vms;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.PoolKind;
-/// One delete of a VM or of one of its snapshots, or its preview.
-///
-/// @param snapshot null for the whole VM
-/// @param grace null for the pools' settings
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
@@ -30,6 +26,10 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// One delete of a VM or of one of its snapshots, or its preview.
+///
+/// @param snapshot null for the whole VM
+/// @param grace null for the pools' settings
 record VmDeleting(
     OperationContext context,
     String vm,

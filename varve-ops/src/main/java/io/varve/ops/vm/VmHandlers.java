@@ -14,7 +14,6 @@ import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolKind;
-/// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmDiskView;
@@ -35,6 +34,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 
+/// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
 public final class VmHandlers {
   private VmHandlers() {}
 

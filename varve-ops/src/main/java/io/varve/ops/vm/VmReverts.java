@@ -10,7 +10,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
-/// One revert of a VM, or its preview.
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -23,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
+/// One revert of a VM, or its preview.
 final class VmReverts {
   private final RevertVm request;
   private final Varve varve;

@@ -35,9 +35,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-/// The preview of a selection states exactly what deleting it then frees and moves.
 import org.junit.jupiter.params.provider.ValueSource;
 
+/// The preview of a selection states exactly what deleting it then frees and moves.
 class SelectionDeleteTest {
   private static final int BLOCK = 64 << 10;
 

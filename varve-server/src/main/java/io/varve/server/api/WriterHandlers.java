@@ -9,7 +9,6 @@ import io.varve.api.export.WriterReply;
 import io.varve.api.export.WriterRequest;
 import io.varve.engine.VarveException;
 import io.varve.engine.vm.NewLayer;
-/// Gives other processes access to the server's [ServingWriter].
 import io.varve.engine.vm.ServingWriter;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -18,6 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// Gives other processes access to the server's [ServingWriter].
 public final class WriterHandlers {
   private static final WriterReply DONE = new WriterReply(null, null);
 

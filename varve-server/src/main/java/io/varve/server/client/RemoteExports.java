@@ -14,7 +14,6 @@ import io.varve.api.export.ListExports;
 import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-/// The exports of a server in another process.
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.ExportControl;
@@ -28,6 +27,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 
+/// The exports of a server in another process.
 final class RemoteExports implements ExportControl {
   private final ApiClient server;
 

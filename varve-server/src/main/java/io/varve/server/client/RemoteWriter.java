@@ -9,7 +9,6 @@ import io.varve.api.export.OpenDisks;
 import io.varve.api.export.WriterReply;
 import io.varve.api.export.WriterRequest;
 import io.varve.engine.vm.NewLayer;
-/// The [ServingWriter] of a server in another process.
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.engine.vm.VmDisk;
@@ -25,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
+/// The [ServingWriter] of a server in another process.
 final class RemoteWriter implements ServingWriter {
   private final ApiClient server;
 

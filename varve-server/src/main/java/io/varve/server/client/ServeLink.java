@@ -4,11 +4,11 @@ package io.varve.server.client;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.ServerEndpoint;
-/// Reaches a server of this host through its API socket.
 import io.varve.engine.serve.ServerLink;
 import io.varve.engine.vm.ServingWriter;
 import java.nio.file.Path;
 
+/// Reaches a server of this host through its API socket.
 public final class ServeLink implements ServerLink {
   /// The name of the API socket.
   public static final String SOCKET = "varve-api.sock";

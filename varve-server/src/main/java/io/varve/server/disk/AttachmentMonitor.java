@@ -11,7 +11,6 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.HashSet;
 import java.util.List;
-/// Keeps the open disks in step with the attachment rows, which other processes and hosts change.
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
@@ -19,6 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
+/// Keeps the open disks in step with the attachment rows, which other processes and hosts change.
 final class AttachmentMonitor {
   private final Attachments attachments;
   private final OpenDiskTable table;

@@ -4,15 +4,6 @@ package io.varve.server.disk;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
-/// Decides what a connecting client gets. Thread-safe.
-///
-/// | the disk's rows | result |
-/// |---|---|
-/// | revoked for this process, and its writes were lost | a [FailingDevice] |
-/// | revoked for this process | refused, until `attach` finds the disk unchanged |
-/// | reverted, and its guest is not reset yet | a [FailingDevice] |
-/// | attached to another server | refused |
-/// | otherwise | the disk |
 import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.Attachment;
@@ -27,6 +18,15 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
+/// Decides what a connecting client gets. Thread-safe.
+///
+/// | the disk's rows | result |
+/// |---|---|
+/// | revoked for this process, and its writes were lost | a [FailingDevice] |
+/// | revoked for this process | refused, until `attach` finds the disk unchanged |
+/// | reverted, and its guest is not reset yet | a [FailingDevice] |
+/// | attached to another server | refused |
+/// | otherwise | the disk |
 final class ClientAdmission {
   private final Varve varve;
   private final DiskHost host;

@@ -11,7 +11,6 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.serve.ServerEndpoint;
-/// The disk side of a server, independent of protocols. Thread-safe.
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.image.device.DeviceClient;
@@ -32,6 +31,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
+/// The disk side of a server, independent of protocols. Thread-safe.
 public final class DiskService implements ServerEndpoint {
   private final Varve varve;
   private final DiskHost host;

@@ -6,7 +6,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-/// Attaches and detaches exports. Thread-safe.
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolView;
@@ -27,6 +26,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
+/// Attaches and detaches exports. Thread-safe.
 public final class ExportManager implements ExportControl {
   private final Varve varve;
   private final DiskHost host;

@@ -3,12 +3,12 @@ package io.varve.server.disk;
 
 import io.varve.image.device.BlockDevice;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+
 /// Replaces a disk that differs from what its guest has cached. Requests fail at once, because QEMU
 /// can be neither paused nor reset while one is pending.
 ///
 /// @param flushFails true if acknowledged writes were lost
-import java.nio.ByteBuffer;
-
 record FailingDevice(long size, String reason, boolean flushFails) implements BlockDevice {
   @Override
   public boolean readOnly() {

@@ -3,13 +3,13 @@ package io.varve.server.disk;
 
 import io.varve.image.device.BlockDevice;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
-/// Measures the requests to a disk, and can hold back its changes. Thread-safe.
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 
+/// Measures the requests to a disk, and can hold back its changes. Thread-safe.
 final class GatedDevice implements BlockDevice {
   private final BlockDevice device;
   private final DiskMeter meter;

@@ -4,15 +4,6 @@ package io.varve.server.disk;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
-/// Reverts the disks of a running VM:
-///
-/// 1. The attachments become `RESET_PENDING`, and the guest is paused, which flushes its writes.
-/// 2. The attachments are marked as changed, so that clients get only a [FailingDevice].
-/// 3. The disks are closed, and reverted like those of a stopped VM.
-/// 4. The guest is reset, the mark is removed, and the disks are reopened.
-/// 5. The guest resumes, and the attachments leave `RESET_PENDING`.
-///
-/// After a crash the next server runs steps 4 and 5. It resets the guest only if the mark is set.
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
@@ -28,6 +19,15 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
+/// Reverts the disks of a running VM:
+///
+/// 1. The attachments become `RESET_PENDING`, and the guest is paused, which flushes its writes.
+/// 2. The attachments are marked as changed, so that clients get only a [FailingDevice].
+/// 3. The disks are closed, and reverted like those of a stopped VM.
+/// 4. The guest is reset, the mark is removed, and the disks are reopened.
+/// 5. The guest resumes, and the attachments leave `RESET_PENDING`.
+///
+/// After a crash the next server runs steps 4 and 5. It resets the guest only if the mark is set.
 final class GuestReverts {
   private final DiskHost host;
   private final Attachments attachments;

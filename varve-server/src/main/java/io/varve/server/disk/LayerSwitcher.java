@@ -3,8 +3,6 @@ package io.varve.server.disk;
 
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.vm.NewLayer;
-/// Switches open disks to new layers and reloads their chains. A disk takes one such request at a
-/// time, and never waits for a request to another disk. Thread-safe.
 import io.varve.image.threads.Together;
 import java.io.IOException;
 import java.time.Duration;
@@ -17,6 +15,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
+/// Switches open disks to new layers and reloads their chains. A disk takes one such request at a
+/// time, and never waits for a request to another disk. Thread-safe.
 final class LayerSwitcher {
   private final OpenDiskTable table;
 

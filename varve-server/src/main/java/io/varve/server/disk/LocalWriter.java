@@ -7,8 +7,6 @@ import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.vm.NewLayer;
-/// The server's disks as the engine of its own process uses them. Other processes reach the same
-/// object through the API.
 import io.varve.engine.vm.ServingWriter;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -19,6 +17,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// The server's disks as the engine of its own process uses them. Other processes reach the same
+/// object through the API.
 final class LocalWriter implements ServingWriter {
   private final DiskHost host;
   private final OpenDiskTable table;

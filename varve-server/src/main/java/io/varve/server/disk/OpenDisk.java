@@ -20,13 +20,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
-/// A disk or snapshot that is open while it is pinned, has a client, or awaits one. It owns the
-/// device and the client list, and keeps its attachment row up to date. Once closed it is not
-/// reopened. Thread-safe.
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
+/// A disk or snapshot that is open while it is pinned, has a client, or awaits one. It owns the
+/// device and the client list, and keeps its attachment row up to date. Once closed it is not
+/// reopened. Thread-safe.
 final class OpenDisk {
   /// How long a client is awaited even if its process is unknown or has exited, as a proxy does.
   /// QEMU retries at least every 16 seconds while a request is pending.

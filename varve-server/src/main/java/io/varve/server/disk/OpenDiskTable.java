@@ -11,12 +11,12 @@ import io.varve.engine.serve.HeldDisk;
 import java.time.InstantSource;
 import java.util.Collections;
 import java.util.List;
-/// The disks and snapshots that are open, by [DiskHost.Known#key]. Thread-safe.
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
+/// The disks and snapshots that are open, by [DiskHost.Known#key]. Thread-safe.
 final class OpenDiskTable {
   /// Recorded for a guest that has not connected yet.
   private static final String DEFAULT_PROTOCOL = "nbd";

@@ -11,10 +11,10 @@ import io.varve.nbd.part.DeviceExport;
 import io.varve.server.disk.DeviceLease;
 import io.varve.server.disk.DiskService;
 import java.io.IOException;
-/// Offers the server's disks to NBD clients.
 import java.util.List;
 import java.util.Objects;
 
+/// Offers the server's disks to NBD clients.
 public final class NbdExports implements ClientExports {
   private final DiskService disks;
 

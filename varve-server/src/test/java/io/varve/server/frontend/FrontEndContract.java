@@ -16,7 +16,6 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-/// What a client must observe through any front end. A new protocol extends this class.
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -25,6 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// What a client must observe through any front end. A new protocol extends this class.
 abstract class FrontEndContract {
   private static final int CLUSTER = 64 << 10;
   private static final long SIZE = 16L * CLUSTER;

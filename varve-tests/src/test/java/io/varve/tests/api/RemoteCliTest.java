@@ -28,9 +28,9 @@ import java.util.concurrent.CancellationException;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-/// `varve --server`.
 import org.junit.jupiter.params.provider.ValueSource;
 
+/// `varve --server`.
 class RemoteCliTest extends ApiTest {
   /// `%s` is a folder on the server. The exit codes include failures.
   private static final String TOUR =

@@ -14,7 +14,6 @@ import io.varve.api.system.SystemOperations;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.VmStatus;
 import io.varve.catalog.SqliteCatalog;
-/// The overview of running VMs. `-Dvarve.iterations=N` uses N VMs and prints the time.
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
@@ -34,6 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// The overview of running VMs. `-Dvarve.iterations=N` uses N VMs and prints the time.
 class VmOverviewTest {
   private static final int COUNT = Integer.getInteger("varve.iterations", 2);
   private static final int SNAPSHOTS = 4;

@@ -3,10 +3,10 @@ package io.varve.engine.internal.attach;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
-/// The messages about a disk that is attached.
 import io.varve.engine.serve.Attachment;
 import io.varve.image.words.ShellWord;
 
+/// The messages about a disk that is attached.
 public final class AttachmentErrors {
   private AttachmentErrors() {}
 

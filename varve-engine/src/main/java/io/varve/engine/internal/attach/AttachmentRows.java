@@ -20,13 +20,13 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.util.List;
-/// Stores attachments, and tells this host's from those of others.
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
+/// Stores attachments, and tells this host's from those of others.
 public final class AttachmentRows {
   private static final RowType<Attachment> ROWS =
       RowType.of("attachment", Attachment::epoch, AttachmentRows::encode, AttachmentRows::decode);

@@ -27,15 +27,15 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-/// Applies the transitions of [AttachmentState] to the rows.
-///
-/// A new attachment is written under the family's lock, before its layer is opened. Operations
-/// check the rows under the same lock, so neither can overtake the other.
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// Applies the transitions of [AttachmentState] to the rows.
+///
+/// A new attachment is written under the family's lock, before its layer is opened. Operations
+/// check the rows under the same lock, so neither can overtake the other.
 public final class AttachmentStore {
   private static final Duration POLL = Duration.ofMillis(50);
 

@@ -4,9 +4,6 @@ package io.varve.engine.internal.attach;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.image.qcow2.format.FeatureBits;
 import io.varve.image.qcow2.format.Header;
-/// Records in an active layer's header that its content is what a disconnected guest last saw. The
-/// mark is an autoclear bit, so every program that opens the layer for writing removes it. Images
-/// without autoclear bits (raw, qcow2 version 2) are never marked.
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -15,6 +12,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
+/// Records in an active layer's header that its content is what a disconnected guest last saw. The
+/// mark is an autoclear bit, so every program that opens the layer for writing removes it. Images
+/// without autoclear bits (raw, qcow2 version 2) are never marked.
 final class UnwrittenMark {
   private static final int QCOW2_MAGIC = 0x514649fb;
   private static final int HEADER_BYTES = Header.AUTOCLEAR_AT + Long.BYTES;

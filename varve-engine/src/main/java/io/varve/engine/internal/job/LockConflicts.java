@@ -6,7 +6,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
-/// Explains a conflict over an image lock if a server is its cause. No safety depends on this.
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
@@ -18,6 +17,7 @@ import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Path;
 
+/// Explains a conflict over an image lock if a server is its cause. No safety depends on this.
 final class LockConflicts {
   private static final String WRITES =
       ": image is in use: varve serve is writing to it for a client";

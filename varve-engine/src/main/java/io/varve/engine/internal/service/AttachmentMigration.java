@@ -19,15 +19,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-/// Converts the files that a server of pool format 2 kept beside its sockets into attachment rows,
-/// so that its guests reconnect to the new server. Each file starts with the host's boot ID.
-///
-/// | file | further lines | becomes |
-/// |---|---|---|
-/// | `DISK.about` | none | awaiting reconnect |
-/// | `DISK.about` | layers with writes that were not replayed | revoked, writes lost |
-/// | `DISK.reset` | guest, was running, disks taken, disks | reset pending |
-/// | `lost-disks` | process, start time, disk address, time stamp | revoked, changed |
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -37,6 +28,15 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// Converts the files that a server of pool format 2 kept beside its sockets into attachment rows,
+/// so that its guests reconnect to the new server. Each file starts with the host's boot ID.
+///
+/// | file | further lines | becomes |
+/// |---|---|---|
+/// | `DISK.about` | none | awaiting reconnect |
+/// | `DISK.about` | layers with writes that were not replayed | revoked, writes lost |
+/// | `DISK.reset` | guest, was running, disks taken, disks | reset pending |
+/// | `lost-disks` | process, start time, disk address, time stamp | revoked, changed |
 final class AttachmentMigration implements MigrationStep {
   private static final String PROTOCOL = "nbd";
   private static final Path PROC = Path.of("/proc");

@@ -10,7 +10,6 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
-/// Attachments, for the server and for `detach --force`.
 import io.varve.engine.serve.ClientProcess;
 import java.io.IOException;
 import java.util.List;
@@ -20,6 +19,7 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
+/// Attachments, for the server and for `detach --force`.
 final class AttachmentsImpl implements Attachments {
   private final Parts parts;
   private final AttachmentRows rows;

@@ -7,7 +7,6 @@ import io.varve.engine.internal.attach.AttachmentErrors;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
-/// Refuses operations on attached disks. Callers hold the family's lock.
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
@@ -18,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
+/// Refuses operations on attached disks. Callers hold the family's lock.
 public final class AttachmentGuard {
   private final Context context;
   private final DiskWriters writers;

@@ -25,13 +25,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.ServiceLoader;
-/// Finds the servers of this host: those that attachments name, and that of this home. A server
-/// that runs in this process is called directly. Thread-safe.
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
+/// Finds the servers of this host: those that attachments name, and that of this home. A server
+/// that runs in this process is called directly. Thread-safe.
 public final class DiskWriters {
   /// The file in the home that holds its server's address. It may outlive the server.
   private static final String ADDRESS_FILE = "server";

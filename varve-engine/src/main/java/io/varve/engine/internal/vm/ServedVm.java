@@ -16,11 +16,11 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /// A VM in two programs: a server writes its disks, and a hypervisor may be known that runs its
 /// guest. A monitor accepts one connection at a time and the server needs it too, so the hypervisor
 /// is connected only on demand.
-import org.jspecify.annotations.Nullable;
-
 final class ServedVm implements RunningVm {
   private static final String SHUT_DOWN = "Shut the VM down, then try again.";
   private static final Duration POLL = Duration.ofMillis(50);
