@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -134,6 +135,22 @@ class PoolMigrationTest {
     Files.writeString(home.resolve("old"), "second");
     assertThat(converted(EngineConfig.of(home, bed.config.catalog())))
         .containsExactly("home", "pool", "second");
+  }
+
+  /// A directory in place of the lock file stands for a pool that this user cannot write.
+  @Test
+  void aSecondHomeNeedsNoLockInAMigratedPool() throws IOException {
+    converted(bed.config);
+    Files.delete(bed.folder.resolve("varve-pool.lock"));
+    Files.createDirectory(bed.folder.resolve("varve-pool.lock"));
+    List<String> warnings = new ArrayList<>();
+    Path home = Files.createDirectories(root.resolve("second"));
+    assertThat(
+            converted(
+                EngineConfig.of(home, bed.config.catalog())
+                    .withProgress(TestBed.collecting(warnings))))
+        .hasSize(2);
+    assertThat(warnings).isEmpty();
   }
 
   /// The bytes of the pool, of a job or an open chain, and of the old log's writer.

@@ -7,9 +7,7 @@ import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.EngineConfig;
-import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.Catalog;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.HoldView;
@@ -24,11 +22,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -72,41 +67,11 @@ class ReleasedHomeIT {
     }
   }
 
-  private static final class Killed extends Error {
-    private static final long serialVersionUID = 1L;
-  }
-
-  /// Each attempt is killed one step later than the one before, in whichever pool that is.
   @ParameterizedTest
   @MethodSource("homes")
   void migratesAlthoughKilledAtEachStep(Path archive) throws IOException {
     ReleasedHome home = ReleasedHome.unpack(archive, folder);
-    List<String> kills = new ArrayList<>();
-    for (String pool : List.of("main", "san")) {
-      Set<String> seen = new HashSet<>();
-      StepHook killer =
-          (operation, step) -> {
-            if (operation.equals("migrate") && seen.add(step)) {
-              kills.add(step);
-              throw new Killed();
-            }
-          };
-      for (boolean done = false; !done; ) {
-        // The engine is not closed, as after a kill.
-        try (Catalog catalog = SqliteCatalog.open(home.catalog())) {
-          Varve.open(
-                  EngineConfig.of(home.catalog().getParent(), catalog)
-                      .withClock(home.clock())
-                      .withSteps(killer))
-              .disks()
-              .list(pool);
-          done = true;
-        } catch (Killed _) {
-          // The next attempt resumes.
-        }
-      }
-    }
-    assertThat(kills).contains("pool-file", "log", "join", "pool-done", "home-done");
+    KilledMigration.run(home.catalog().getParent(), home.clock());
     assertThat(folder.resolve("main/varve-pool.json")).content().contains("\"varve-pool\": 3");
     try (Varve varve = open(home)) {
       live(home, varve, false);

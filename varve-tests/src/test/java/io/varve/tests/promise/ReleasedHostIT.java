@@ -67,6 +67,7 @@ class ReleasedHostIT {
   void storedHostOpensWholeAndKeepsWorking(Path archive) throws IOException {
     Path folder = folder(archive.getFileName().toString().replace(".tar.gz", ""));
     StoredHost stored = StoredHost.unpack(archive, folder, libvirt);
+    KilledMigration.run(folder.resolve("home"), stored.clock(Duration.ofHours(1)));
     try (Host host = new Host(folder, stored.clock(Duration.ofHours(1)))) {
       // Completes the interrupted snapshot.
       host.ok("vm snapshot cut@after");

@@ -148,7 +148,13 @@ final class PoolMigration {
   private @Nullable VarveException attempt(PoolLog log, Duration wait) {
     Set<PoolLog> running = new HashSet<>(running());
     running.add(log);
-    try (PoolLocks.Held _ = context.get().locks().migration(log.site())) {
+    PoolLocks locks = context.get().locks();
+    PoolSite site = log.site();
+    try (PoolLocks.Held _ = locks.homeMigration(site);
+        PoolLocks.Held _ =
+            site.virtual() && !read(log).isMigrated()
+                ? locks.poolMigration(site)
+                : PoolLocks.nothing()) {
       ScopedValue.where(RUNNING, running).call(() -> run(log, wait));
       failures.remove(id(log));
       return null;

@@ -39,6 +39,7 @@ public final class PoolLocks {
   /// Follows all bytes that earlier releases lock.
   private static final long MIGRATION = (1L << 62) + 2;
 
+  private static final Taking MIGRATING = locks -> locks.tryExclusive(MIGRATION, 1);
   private static final Duration MIGRATION_WAIT = Duration.ofSeconds(10);
 
   private final EngineConfig config;
@@ -198,10 +199,23 @@ public final class PoolLocks {
   }
 
   /// The right to migrate the pool. It excludes only another migration.
-  public Held migration(PoolSite site) throws IOException {
-    Taking taking = locks -> locks.tryExclusive(MIGRATION, 1);
+  public Held poolMigration(PoolSite site) throws IOException {
+    return migration(
+        () -> fenced(site, LockScope.MIGRATION, take(lockFile(site), true, MIGRATING), MIGRATING));
+  }
+
+  /// The right to migrate this home's files about a pool, which may be read-only.
+  public Held homeMigration(PoolSite site) throws IOException {
+    return migration(() -> take(homeLockFile(site), true, MIGRATING));
+  }
+
+  private interface Attempt {
+    @Nullable Held run() throws IOException;
+  }
+
+  private Held migration(Attempt attempt) throws IOException {
     for (long left = MIGRATION_WAIT.dividedBy(STEP); left > 0; left--) {
-      Held held = fenced(site, LockScope.MIGRATION, take(lockFile(site), true, taking), taking);
+      Held held = attempt.run();
       if (held != null) {
         return held;
       }
@@ -318,9 +332,10 @@ public final class PoolLocks {
 
   /// The file that has the locks of a pool.
   public Path lockFile(PoolSite site) throws IOException {
-    if (site.virtual()) {
-      return site.root().resolve(LOCK_FILE);
-    }
+    return site.virtual() ? site.root().resolve(LOCK_FILE) : homeLockFile(site);
+  }
+
+  private Path homeLockFile(PoolSite site) throws IOException {
     Path folder = config.home().resolve("locks");
     Files.createDirectories(folder);
     return folder.resolve(site.row().id() + ".lock");
