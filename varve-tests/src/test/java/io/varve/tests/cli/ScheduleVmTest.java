@@ -199,7 +199,7 @@ class ScheduleVmTest {
     assertThat(upkeep.code()).isEqualTo(1);
     assertThat(upkeep.out())
         .contains("! VM shop: its schedule cannot be read", "main/other: took", "1 job");
-    assertThat(count("root")).isEqualTo(4);
+    assertThat(count("root")).as("the pool's rule would keep one").isEqualTo(3);
   }
 
   @Test

@@ -238,7 +238,7 @@ final class PoolMigration {
         }
         context.step(OPERATION, "pool-file");
         PoolLocks.prepareWork(site.root());
-        file.withBooks(true).write(held.fence(), site.root());
+        held.fence().write(site.root().resolve(PoolFile.FILE_NAME), file.withBooks(true).bytes());
       }
       context.step(OPERATION, "log");
       LogState old = read(log);

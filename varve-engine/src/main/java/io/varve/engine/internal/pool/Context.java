@@ -68,14 +68,7 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   }
 
   public UUID newId() {
-    return newId(config);
-  }
-
-  static UUID newId(EngineConfig config) {
-    // The caller's supplier need not be safe for the threads of one verb.
-    synchronized (config.ids()) {
-      return config.ids().get();
-    }
+    return Ids.next(config);
   }
 
   /// Begins a step of an operation or a job. Confirms the locks first, because a step may act on a

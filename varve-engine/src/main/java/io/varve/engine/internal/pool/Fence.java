@@ -455,7 +455,7 @@ public final class Fence implements AutoCloseable {
     }
     WorkFolder own = work;
     if (own == null) {
-      own = WorkFolder.create(site, scope, Context.newId(config));
+      own = WorkFolder.create(site, scope, Ids.next(config));
       try {
         confirm(held);
       } catch (RuntimeException e) {

@@ -101,9 +101,9 @@ public record PoolFile(
     AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text());
   }
 
-  /// Replaces the file of a pool.
-  public void write(Fence fence, Path folder) throws IOException {
-    fence.write(folder.resolve(FILE_NAME), text().getBytes(StandardCharsets.UTF_8));
+  /// The content of the file, for replacing it through a fence.
+  public byte[] bytes() {
+    return text().getBytes(StandardCharsets.UTF_8);
   }
 
   private String text() {

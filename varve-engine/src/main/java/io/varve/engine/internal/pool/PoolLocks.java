@@ -141,7 +141,7 @@ public final class PoolLocks {
       return;
     }
 
-    try (Held held = Objects.requireNonNull(tryJob(site, Context.newId(config)))) {
+    try (Held held = Objects.requireNonNull(tryJob(site, Ids.next(config)))) {
       action.run(held.fence());
     }
   }

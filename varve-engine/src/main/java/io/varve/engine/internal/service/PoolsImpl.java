@@ -290,7 +290,11 @@ final class PoolsImpl implements Pools {
         .context()
         .locks()
         .withAnyFence(
-            site, fence -> change.apply(site.requirePoolFile()).write(fence, site.root()));
+            site,
+            fence ->
+                fence.write(
+                    site.root().resolve(PoolFile.FILE_NAME),
+                    change.apply(site.requirePoolFile()).bytes()));
   }
 
   private PoolView change(String pool, BiConsumer<CatalogTx, PoolRow> change) {
