@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /// A bound socket. Clients wait in its backlog until an [HttpListener] serves it.
 ///
-/// Binding does not load Jetty. The server binds first, then serves its disks, and starts HTTP
-/// last: guests do not wait for HTTP, and a command never finds served disks without an API socket.
+/// Binding does not load Jetty, so a command finds the API socket as soon as disks are served, and
+/// a port that is in use is reported before any is.
 public final class ListeningSocket implements Closeable {
   private static final int BACKLOG = 1024;
 
