@@ -45,6 +45,7 @@ final class BenchAction extends Action {
 
   @Override
   void run(Session session) throws Exception {
+    session.requireLocal();
     Path folder =
         dir == null
             ? Files.createTempDirectory("varve-bench-")

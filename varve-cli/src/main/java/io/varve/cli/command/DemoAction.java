@@ -37,6 +37,7 @@ final class DemoAction extends Action {
 
   @Override
   void run(Session session) throws Exception {
+    session.requireLocal();
     DemoHost host =
         new DemoHost() {
           @Override
