@@ -108,8 +108,9 @@ class SnapshotRemarkTest {
   void noCrashSeparatesItFromTheSnapshotOfAVm(boolean external, boolean running)
       throws IOException {
     createDisks(external);
-    try (FakeVm vm =
-        new FakeVm("remark", bed.varve.disks().path(at("a")), bed.varve.disks().path(at("b")))) {
+    FakeVm vm =
+        new FakeVm("remark", bed.varve.disks().path(at("a")), bed.varve.disks().path(at("b")));
+    try {
       bed.varve.vms().add("shop", vm.address());
       if (!running) {
         vm.close();
@@ -126,6 +127,8 @@ class SnapshotRemarkTest {
         assertEachSnapshotHasItsRemark();
         assertEachSnapshotHasItsVmState(external);
       }
+    } finally {
+      vm.close();
     }
     assertThat(remarks()).as("some were committed by recovery").hasSizeGreaterThan(2);
   }
