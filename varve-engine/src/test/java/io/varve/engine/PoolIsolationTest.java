@@ -34,6 +34,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Transactions on one pool neither delay nor reveal another.
 class PoolIsolationTest {
@@ -74,9 +76,10 @@ class PoolIsolationTest {
     assertThat(context.<List<MemberRow>>read(tx -> tx.members(pool))).hasSize(1);
   }
 
-  /// The waiting transaction needs the catalog too, and is suspended inside its wait.
-  @Test
-  void aTransactionThatWaitsForOnePoolHoldsNothingElse() throws IOException {
+  /// The waiting transaction also changes another pool, and is suspended inside its wait.
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aTransactionThatWaitsForOnePoolHoldsNothingElse(boolean usesCatalog) throws IOException {
     UUID other = bed.varve.pools().show("q").id();
     try (Fd stopped = Fd.open(bed.books(), 0, OpenFlag.WRITE)) {
       FileLocks lock = new FileLocks(stopped);
@@ -101,7 +104,9 @@ class PoolIsolationTest {
           };
       MetadataLogs.context(bed.config.withPause(meanwhile))
           .write(tx -> {
-            tx.disks();
+            if (usesCatalog) {
+              tx.disks();
+            }
             tx.addMember(new MemberRow(other, "h", MemberRow.Role.HOST));
             tx.addMember(host("h"));
           });
