@@ -23,14 +23,12 @@ import java.util.UUID;
 /// Moves the rows of a format 1 pool from its users' catalogs into its log. The first home to
 /// migrate creates the log, and each later one adds the disks that only it knows.
 final class PoolV1Migration {
-  private final Context context;
   private final PoolLog log;
   private final PoolSite site;
   private final Catalog catalog;
   private final OwnIntents own;
 
   PoolV1Migration(Context context, PoolLog log) {
-    this.context = context;
     this.log = log;
     this.site = log.site();
     this.catalog = context.config().catalog();
