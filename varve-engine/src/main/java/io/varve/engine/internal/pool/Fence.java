@@ -196,12 +196,7 @@ public final class Fence implements AutoCloseable {
       if (!lock.renew()) {
         throw lost(null);
       }
-    } catch (IOException e) {
-      throw lost(e);
-    }
-  }
-
-  private StoreException lost(@Nullable IOException cause) {
+    } catch (IOException e) { throw lost(e); } } private StoreException lost(@Nullable IOException cause) {
     String pool = site.row().name();
     StoreException lost =
         new StoreException(
@@ -485,7 +480,8 @@ public final class Fence implements AutoCloseable {
   /// the rest of the engine call takes no other, and reports the loss as the cause of its failure.
   @Override
   public synchronized void close() {
-    if (held.remove(this) && !scope.equals(LockScope.LOG)) {
+    // The log is locked often, and the lock around it will notice the same loss.
+ if (held.remove(this) && (held.isEmpty() || !scope.equals(LockScope.LOG))) {
       try {
         renew();
       } catch (StoreException _) {

@@ -29,8 +29,6 @@ public final class SideMaps {
   /// [FamilyMapWriter#keep].
   private static final long MOST_PAGES = 2048;
 
-  /// Disks of one verb may be of one family, whose side file has one writer at a time.
-  private static final List<Object> WRITERS = Stream.generate(Object::new).limit(64).toList();
 
   private final Context context;
 
@@ -78,7 +76,8 @@ public final class SideMaps {
   /// A layer was frozen. Notes it, if what lies beneath is noted; a longer chain that is not is
   /// left to [#keep]. Several threads of a verb may call this at once.
   public void frozen(PoolSite site, UUID family, UUID layer, @Nullable UUID parent) {
-    synchronized (WRITERS.get(Math.floorMod(family.hashCode(), WRITERS.size()))) {
+    // Disks of one operation may be in one family, whose index has one writer at a time.
+ synchronized (Fence.of(site, family)) {
       write(site, family, writer -> writer.add(layer, parent, MOST_PAGES));
     }
   }

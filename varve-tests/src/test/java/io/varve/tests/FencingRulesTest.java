@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+
+/// Only `Fence` changes the files of a pool. A class that is missing from a list here must use it,
+/// unless its files are not in a pool.
+class FencingRulesTest {
+  private static final JavaClasses ENGINE =
+      new ClassFileImporter()
+          .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+          .withImportOption(location -> !location.contains("/test/"))
+          .importPackages("io.varve.engine");
+
+  /// These change only files in the home, in the server's directory, or at paths that a user gave.
+  private static final Set<String> OUTSIDE_POOLS =
+      Set.of("AtomicFile");
+
+  @Test
+  void onlyTheFenceRenamesLinksOrDeletes() {
+    assertThat(
+            callersOf(
+                "Files\\.(move|delete|deleteIfExists|createLink|createSymbolicLink)",
+                "File\\.(renameTo|delete|deleteOnExit)",
+                "Directories\\.(replace|delete)",
+                "AtomicFile\\.(of|singleWriter)"))
+        .containsExactly("Fence", "WorkFolder");
+  }
+
+  @Test
+  void onlyTheFenceOpensAFileForWriting() {
+    assertThat(
+            callersOf(
+                "FileAccess\\.READ_WRITE",
+                "OpenFlag\\.WRITE",
+                "StandardOpenOption\\.(WRITE|APPEND)",
+                "FileStorage\\.(create|openWithMarkerLock)",
+                "ChainOptions\\.(readWrite|withWritable)",
+                "Files\\.(write|writeString|newOutputStream|newBufferedWriter|copy)",
+                "(RandomAccessFile|FileOutputStream|FileWriter)\\.<init>"))
+        .containsExactly(
+            "Fence",
+            // Scratch images in a work folder.
+            "IoProbe",
+            // Locks the active layer, and passes it to Fence.confirmOpened.
+            "OpenChain",
+            // Never writes to the lock file.
+            "PoolLocks",
+            // New files in an operation's own folder, which recovery renames or removes.
+            "StateFolder");
+  }
+
+  /// Holes are punched by a layer, through the descriptor with which it was opened.
+  @Test
+  void nothingPunchesHolesDirectly() {
+    assertThat(callersOf("(\\w*Storage)\\.punch", "Fd\\.fallocate")).isEmpty();
+  }
+
+  @Test
+  void onlyTheFenceChangesTheModeOfAnExistingFile() {
+    assertThat(callersOf("Files\\.setPosixFilePermissions", "Directories\\.setWritable"))
+        .containsExactly("Fence", "Ownership");
+  }
+
+  /// The top-level classes that use one of these members, apart from [#OUTSIDE_POOLS].
+  private static Set<String> callersOf(String... members) {
+    Pattern pattern = Pattern.compile(String.join("|", members));
+    Set<String> callers = new TreeSet<>();
+    for (JavaClass type : ENGINE) {
+      for (JavaAccess<?> access : type.getAccessesFromSelf()) {
+        String member = access.getTargetOwner().getSimpleName() + "." + access.getName();
+        if (pattern.matcher(member).matches()) {
+          callers.add(type.getName().replaceAll(".*\\.|\\$.*", ""));
+        }
+      }
+    }
+    callers.removeAll(OUTSIDE_POOLS);
+    return callers;
+  }
+}
