@@ -10,9 +10,10 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What an intent says, as text for the journal: one `key=value` a line, values percent-encoded.
+/// The arguments of an intent, as the journal stores them: one `key=value` per line, with
+/// percent-encoded values.
 public final class Args {
-  /// Percent-encoded: most values of an intent are passed on unread.
+  /// Kept encoded, because most values are passed on without being read.
   private final Map<String, String> values = new LinkedHashMap<>();
 
   public static Args decode(String text) {
@@ -40,7 +41,7 @@ public final class Args {
     return this;
   }
 
-  /// Adds a list of values that contain no blank.
+  /// Adds a list of values that contain no spaces.
   public Args withList(String key, List<?> list) {
     return with(key, String.join(" ", list.stream().map(Object::toString).toList()));
   }
@@ -58,7 +59,7 @@ public final class Args {
     return value == null ? null : URLDecoder.decode(value, StandardCharsets.UTF_8);
   }
 
-  /// True if both have this value, and it is the same.
+  /// Returns true if both have this key, with the same value.
   boolean hasSame(String key, Args other) {
     return values.containsKey(key) && values.get(key).equals(other.values.get(key));
   }

@@ -10,14 +10,16 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Records as the journal has them: each component is a value under its own name. So the names are
-/// part of the journal's format. One that Java keeps for itself has a `_` behind it.
+/// Converts records to and from journal arguments. Each component is stored under its name, so the
+/// names are part of the journal's format. A trailing `_`, which avoids a reserved name, is
+/// dropped.
 ///
-/// Components are ids, texts, paths, numbers and truth values, and lists of ids or of texts without
-/// blanks. Without a value a number is 0, a truth value false, and what is `@Nullable` null.
+/// Components are UUIDs, strings, paths, numbers, booleans, and lists of UUIDs or of strings
+/// without spaces. A missing number is 0, a missing boolean false, and a missing `@Nullable`
+/// component null.
 ///
-/// Of a list of records the journal has the number, and each of them with its place before the
-/// names of its components: `disks` is 2, and `d0.name` and `d1.name` are two values.
+/// A list of records is stored as its size, and each element's components with a prefix: `disks=2`,
+/// `d0.name` and `d1.name`.
 final class Fields {
   private static final ClassValue<RecordComponent[]> COMPONENTS =
       new ClassValue<>() {
@@ -64,12 +66,12 @@ final class Fields {
     return name.endsWith("_") ? name.substring(0, name.length() - 1) : name;
   }
 
-  /// Where a record of a list stands.
+  /// The key prefix of a list element.
   private static String place(RecordComponent list, int number) {
     return list.getName().charAt(0) + Integer.toString(number) + ".";
   }
 
-  /// The type of the records in a list; null for whatever else a component is.
+  /// Returns the element type of a list of records, or null for any other component.
   private static @Nullable Class<? extends Record> itemOf(RecordComponent component) {
     return component.getGenericType() instanceof ParameterizedType type
             && type.getActualTypeArguments()[0] instanceof Class<?> item
@@ -78,7 +80,7 @@ final class Fields {
         : null;
   }
 
-  /// @throws IllegalStateException if a value is missing that may not be
+  /// @throws IllegalStateException if a required value is missing
   static <R extends Record> R read(Class<R> type, Args args) {
     return read(type, "", args);
   }

@@ -10,25 +10,25 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The intents of one verb on several disks: each holds the same `group`. Whether the verb goes
-/// forward or back is noted in all of them before the first disk is dealt with. That one may be
-/// used, merged or deleted before the others are looked at, and its files tell nothing then.
+/// The intents of one operation on several disks, which share a `group` argument. The decision to
+/// complete or roll back is recorded in all of them before the first disk is recovered. That disk
+/// may be used, merged or deleted before the others, and its files are no evidence then.
 public final class Group {
   private static final String FORWARD = "switched";
 
-  /// What some verbs of the first release called it.
+  /// The key that some operations of the first release used.
   private static final String FINISH = "finish";
 
-  /// The intent of a disk that is not dealt with yet.
+  /// The intent of a disk that has not been recovered yet.
   public record Left(PoolSite site, IntentRow row, Args args) {}
 
-  /// Looks at the files of all disks.
+  /// Decides by inspecting the files of all disks.
   @FunctionalInterface
   public interface Look {
     boolean forward(List<Left> all) throws IOException;
   }
 
-  /// What is noted of a disk beside the decision.
+  /// Adds what is recorded for a disk along with the decision.
   @FunctionalInterface
   public interface Note {
     Args add(Left of) throws IOException;
@@ -42,14 +42,15 @@ public final class Group {
     this.intent = intent;
   }
 
-  /// As [#goesForward(Look, Note)], with no more to note.
+  /// Like [#goesForward(Look, Note)], and records nothing else.
   public boolean goesForward(Look look) throws IOException {
     return goesForward(look, Left::args);
   }
 
-  /// True if the verb goes forward. The first disk that is looked at decides for all.
+  /// Returns true if the operation is to be completed. The first disk that is recovered decides for
+  /// all.
   public boolean goesForward(Look look, Note note) throws IOException {
-    // Asked anew: the intents of two disks of one family are read before the first is dealt with.
+    // Read again: two intents of one family are both loaded before the first is recovered.
     List<Left> left = left();
     for (Left each : left) {
       if (each.args.textOrNull(FORWARD) != null || each.args.textOrNull(FINISH) != null) {
@@ -57,7 +58,7 @@ public final class Group {
       }
     }
     for (Left each : left) {
-      // Where a store is not mounted, every file would pass for one that was never made.
+      // If the file system is not mounted, every file would seem never to have been created.
       each.site.requirePresent();
     }
     boolean forward = look.forward(left);
@@ -65,7 +66,7 @@ public final class Group {
     return forward;
   }
 
-  /// Notes whether it goes forward.
+  /// Records the decision in all remaining intents.
   public void decide(boolean forward, Note note) throws IOException {
     List<IntentRow> noted = new ArrayList<>();
     for (Left each : left()) {
@@ -73,7 +74,7 @@ public final class Group {
     }
     context.write(tx -> {
       for (IntentRow row : noted) {
-        // Another program may have dealt with a disk meanwhile.
+        // Another process may have recovered a disk meanwhile.
         if (tx.intents(row.pool(), row.family()).stream()
             .anyMatch(each -> each.id().equals(row.id()))) {
           tx.deleteIntent(row.id());

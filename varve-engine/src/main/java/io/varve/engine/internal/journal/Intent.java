@@ -4,7 +4,7 @@ package io.varve.engine.internal.journal;
 import io.varve.engine.catalog.IntentRow;
 import java.util.UUID;
 
-/// An entry of the journal.
+/// A journal entry, with its decoded arguments.
 public record Intent(IntentRow row, Args args) {
   static Intent of(IntentRow row) {
     return new Intent(row, Args.decode(row.args()));

@@ -26,7 +26,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The journal of verbs under way, and what mends what they left.
+/// Records the intents of running operations, and recovers the interrupted ones.
 public final class Journal {
   private final Context context;
   private final Map<String, JournaledVerb> verbs = new HashMap<>();
@@ -50,7 +50,7 @@ public final class Journal {
     if (part.site().virtual() && verb.reachesOut()) {
       own.note(row.id(), row.args());
     } else if (part.site().virtual() && part.args().textOrNull("vm") != null) {
-      // A VM does not outlive the host.
+      // No flush is needed: a VM does not survive a crash of its host.
       own.mark(row.id());
     }
   }
@@ -59,7 +59,8 @@ public final class Journal {
     return Args.decode(row.args()).textOrNull("vm");
   }
 
-  /// An intent with what it may do beyond its pool; see [OwnIntents].
+  /// Takes the arguments that refer to files or VMs outside the pool from the home; see
+  /// [OwnIntents].
   private Intent trusted(PoolSite site, JournaledVerb verb, IntentRow row) throws IOException {
     if (!site.virtual()) {
       return Intent.of(row);
@@ -83,18 +84,20 @@ public final class Journal {
             row.withArgs(Args.decode(row.args()).with("vm", vm + " of another home").encode()));
   }
 
-  /// What a verb is about to do to one disk.
+  /// The part of an operation that concerns one disk.
   public record Part(PoolSite site, UUID family, Args args) {}
 
-  /// What a verb does after its intents are in the journal; they are in the order of the parts.
+  /// The body of an operation. It receives the stored intents in the order of the parts.
   @FunctionalInterface
   interface Work<T> {
     T run(List<Intent> intents) throws IOException;
   }
 
-  /// Writes an intent for each disk, all in one transaction, and does the work. If that fails, the
-  /// verb is undone or finished at once; if that fails too, its intents stay, and the next use of a
-  /// disk tries again. Called under the locks of all families.
+  /// Stores an intent for each disk in one transaction, and runs the operation. The caller holds
+  /// the locks of all families.
+  ///
+  /// After a failure the operation is completed or rolled back at once. If that fails too, or a
+  /// lock was lost, the intents stay for the next operation on each disk.
   <T> T run(JournaledVerb verb, List<Part> parts, Work<T> work) throws IOException {
     List<IntentRow> rows = new ArrayList<>();
     for (Part part : parts) {
@@ -150,7 +153,7 @@ public final class Journal {
     }
   }
 
-  /// An entry as it is now; null if the recovery of another one has dealt with it.
+  /// Reads an entry again. Returns null if the recovery of another one has removed it.
   private @Nullable IntentRow left(IntentRow row) {
     return context.read(tx -> tx.intents(row.pool(), row.family())).stream()
         .filter(each -> each.id().equals(row.id()))
@@ -158,12 +161,13 @@ public final class Journal {
         .orElse(null);
   }
 
-  /// Deals with what dead writers left in a family. Called under its exclusive lock.
+  /// Recovers the interrupted operations of a family. The caller holds its exclusive lock.
   public void recover(PoolSite site, UUID family) throws IOException {
     recover(site, family, Set.of());
   }
 
-  /// The same for a caller that means some of the family's disks, or a VM: see [Call#naming].
+  /// Like [#recover(PoolSite, UUID)], for a command that names some disks or a VM; see
+  /// [Call#naming].
   public void recover(PoolSite site, UUID family, Set<Object> named) throws IOException {
     Call.naming(
         named,
@@ -175,7 +179,7 @@ public final class Journal {
         });
   }
 
-  /// Leaves something to the next verb that means a disk or its VM.
+  /// Stores an intent for the next operation that names its disk or its VM.
   void leave(JournaledVerb verb, Part part) throws IOException {
     IntentRow row = row(verb, part);
     context.write(tx -> tx.insert(row));
@@ -186,8 +190,8 @@ public final class Journal {
     return Call.means(args.id("disk")) || Call.means(args.text("vm"));
   }
 
-  /// Deals with what dead writers left in families that have no disk yet: those of disks in the
-  /// making. A program that is still alive is passed over.
+  /// Recovers the operations that were creating a disk, whose family no other operation would lock.
+  /// Skips those that are still running.
   public void recoverUnborn(PoolSite site) throws IOException {
     List<IntentRow> rows =
         context.read(tx -> tx.intents(site.row().id()).stream().filter(this::makesFamily).toList());
@@ -197,14 +201,14 @@ public final class Journal {
           recover(site, row.family());
         }
       } catch (BusyException | DamagedException | ImageInUseException e) {
-        // For another home or a person to deal with, and in nobody's way.
+        // Another home or an administrator must recover it, and it blocks nothing.
         mark(List.of(row), Problems.of(e));
       }
     }
   }
 
-  /// Marks what dead writers left in a pool ([Call#unfinished]), for a caller that only looks. The
-  /// next verb on the disk deals with it.
+  /// Marks the interrupted operations of a pool for a read-only command ([Call#unfinished]),
+  /// without recovering them.
   public void mark(PoolSite site) {
     underWay(site)
         .forEach((family, rows) -> {
@@ -228,10 +232,9 @@ public final class Journal {
             .formatted(site.row().name()));
   }
 
-  /// Deals with what dead writers left of verbs on a VM, as far as that can be done at once, and
-  /// marks the rest.
+  /// Recovers the interrupted operations on a VM whose locks are free, and marks the others.
   ///
-  /// @param layers that the VM has open: another home may know it by another name
+  /// @param layers those that the VM has open, because another home may know it by another name
   public void settle(PoolSite site, String vm, Set<UUID> layers) {
     mark(site);
     underWay(site)
@@ -244,7 +247,7 @@ public final class Journal {
               recover(site, family, Set.of(vm));
             }
           } catch (IOException | RuntimeException e) {
-            // Its files may be in use, or its store away.
+            // Its files may be in use, or its file system unavailable.
             mark(rows, Problems.of(e));
           }
         });
@@ -278,8 +281,8 @@ public final class Journal {
     return verb != null && verb.makesFamily();
   }
 
-  /// Deals with one entry, if the recovery of another one has not. Called under the lock of its
-  /// family or of the pool.
+  /// Recovers one entry, if it still exists. The caller holds the lock of its family or of the
+  /// pool.
   public void recover(PoolSite site, IntentRow entry) throws IOException {
     IntentRow row = left(entry);
     if (row == null) {

@@ -10,17 +10,17 @@ import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/// A verb that is a list of steps: see [Steps]. The list is computed from a record of what the verb
-/// is about to do, once to run it and again to recover it, and is never stored.
+/// An operation that is a list of [Steps]. The list is computed from the intent's record, both to
+/// run the operation and to recover it, and is never stored.
 ///
-/// @param <I> that record; see [Fields] for what it may hold
+/// @param <I> that record; [Fields] defines what it may contain
 public abstract class ListedVerb<I extends Record> implements JournaledVerb {
   protected final Context context;
   protected final Journal journal;
   private final String name;
   private final Class<I> type;
 
-  /// @param name as the journal spells it
+  /// @param name the name that the journal stores
   protected ListedVerb(String name, Class<I> type, Context context, Journal journal) {
     this.name = name;
     this.type = type;
@@ -33,8 +33,8 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
     return name;
   }
 
-  /// The same verb as the journal has it for several disks. A Varve that is older than that refuses
-  /// it, where it would otherwise finish some of them.
+  /// This operation under the name that it has for several disks. An older release refuses that
+  /// name instead of completing only some of the disks.
   public final JournaledVerb together() {
     return new Together(this);
   }
@@ -51,31 +51,31 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
     }
   }
 
-  /// Puts together what the verb does. Changes nothing itself.
+  /// Builds the list of steps, without changing anything.
   protected abstract void list(Steps steps, I intent) throws IOException;
 
-  /// Runs the verb, under the family's lock.
+  /// Runs the operation. The caller holds the family's lock.
   protected final Steps run(PoolSite site, UUID family, I it) throws IOException {
     return run(site, family, it, _ -> {});
   }
 
-  /// As [#run(PoolSite, UUID, Record)], for a verb that holds files open.
+  /// Like [#run(PoolSite, UUID, Record)], with initial steps that need open files.
   ///
-  /// @param first adds the steps for which that is needed. Recovery never repeats them
+  /// @param first adds those steps, which recovery never repeats
   protected final Steps run(PoolSite site, UUID family, I it, Consumer<Steps> first)
       throws IOException {
     return run(this, List.of(part(site, family, it)), _ -> it, first).getFirst();
   }
 
-  /// What the verb is about to do to one of several disks.
+  /// The part of an operation on several disks that concerns one of them.
   protected final Journal.Part part(PoolSite site, UUID family, I it) {
     return new Journal.Part(site, family, args(it));
   }
 
-  /// Runs the verb on several disks at once, under the locks of all their families.
+  /// Runs the operation on several disks. The caller holds the locks of all their families.
   ///
-  /// @param as this verb, or [#together]
-  /// @param first adds the steps that are for all disks, before each has its own
+  /// @param as this operation, or [#together]
+  /// @param first adds the common steps, which precede those of each disk
   protected final List<Steps> runAll(
       JournaledVerb as, List<Journal.Part> parts, Consumer<Steps> first) throws IOException {
     return run(as, parts, this::read, first);
@@ -106,12 +106,12 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
         });
   }
 
-  /// Leaves the verb to the next one that means the disk or its VM.
+  /// Defers the operation to the next one that names the disk or its VM.
   protected final void leave(PoolSite site, UUID family, I it) throws IOException {
     journal.leave(this, part(site, family, it));
   }
 
-  /// The record as the journal has it.
+  /// Encodes the record for the journal.
   protected final Args args(I it) {
     return Fields.write(it);
   }

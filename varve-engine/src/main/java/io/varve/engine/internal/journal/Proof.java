@@ -19,23 +19,23 @@ import java.util.Collection;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What a file has to prove before a verb deletes it, or a job punches it. One that does not stays
-/// as it is: another file may read it, and the doctor tells of it.
+/// Checks a file before an operation deletes it or a job punches holes in it. A file that fails the
+/// check is kept, because another file may read it; `doctor` reports it.
 public final class Proof {
   private final Context context;
   private final PoolSite site;
   private final boolean late;
   private @Nullable UnknownReaders readers;
 
-  /// @param late time has gone by since the verb itself looked who reads its files
+  /// @param late true if the operation's own check for unknown readers is out of date
   Proof(Context context, PoolSite site, boolean late) {
     this.context = context;
     this.site = site;
     this.late = late;
   }
 
-  /// Refuses to punch the layers of a family while a file reads them that the catalog does not
-  /// know: through any of them it may see what their disks hide.
+  /// Refuses to punch holes in a family while an unlisted file reads one of its layers. That file
+  /// may see data that all known disks hide.
   public static void requireUnread(Context context, PoolSite site, Collection<LayerRow> family)
       throws IOException {
     UnknownReaders readers = UnknownReaders.of(context, site);
@@ -46,7 +46,7 @@ public final class Proof {
     }
   }
 
-  /// The same right before a frozen layer is punched, which has to be what it was.
+  /// Like [#requireUnread], and the file must still be the listed frozen layer.
   public static void requirePunchable(
       Context context, PoolSite site, Collection<LayerRow> family, LayerRow layer)
       throws IOException {
@@ -58,7 +58,7 @@ public final class Proof {
     }
   }
 
-  /// True if the file is there, and is this layer. What is no image is none.
+  /// Returns true if the file exists and is this layer, and false if it is not an image.
   static boolean isLayer(Path file, UUID layer) throws IOException {
     try {
       return LayerFiles.isLayer(file, layer);
@@ -67,11 +67,11 @@ public final class Proof {
     }
   }
 
-  /// True if the file is gone, or still is the layer that the verb meant. A program may write to
-  /// it.
+  /// Returns true if the file is missing, or is still the intended layer. Does not check whether it
+  /// is open.
   ///
-  /// @param active whether the layer took the writes of a disk. One that was frozen since is what
-  ///   another layer stands on, and one that takes writes again is a disk's
+  /// @param active the role that it is expected to have. A layer that was frozen since backs
+  ///   another one, and a layer that became active again belongs to a disk
   boolean mayGo(Path file, UUID layer, boolean active) throws IOException {
     try {
       boolean same =

@@ -14,8 +14,8 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Changes of what layers say of themselves, to which the family's side file is kept true: it is
-/// asked once before them, and told once after them.
+/// Updates the identities in the headers of several layers, and keeps the family's chain index
+/// valid: it is checked once before the updates, and written once after them.
 final class Relabel {
   private final SideMaps maps;
   private final PoolSite site;
@@ -26,7 +26,7 @@ final class Relabel {
   private int inUse;
   private SideMaps.@Nullable Change change;
 
-  /// @param mayBeInUse a layer that a program has open is left as it is
+  /// @param mayBeInUse skip layers that another process has open
   Relabel(SideMaps maps, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
     this.maps = maps;
     this.site = site;
@@ -51,7 +51,7 @@ final class Relabel {
     }
   }
 
-  /// What is not there needs no change back.
+  /// Reverts an update, unless the layer is missing.
   void back(UUID layer, UnaryOperator<VarveIdentity> label) throws IOException {
     if (Proof.isLayer(file(layer), layer)) {
       to(layer, label);
@@ -64,7 +64,7 @@ final class Relabel {
     }
   }
 
-  /// How many were left as they are.
+  /// The number of layers that were skipped.
   int inUse() {
     return inUse;
   }

@@ -30,35 +30,35 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// The steps of a verb, in the order in which they reach the disk. Each is durable before the next
-/// one begins, and can be repeated.
+/// The steps of an operation, in the order in which they reach the disk. Each is idempotent, and
+/// durable before the next one begins.
 ///
-/// A verb runs them all. Recovery asks one question ([#decided]) and goes forward from there, or
-/// takes back what can be taken back, the last step first.
+/// An operation runs all of them. Recovery evaluates one condition ([#decided]), and then either
+/// runs the remaining steps or the rollback actions in reverse order.
 ///
-/// A verb on several disks has a list for each. They run side by side, and the last change of the
-/// catalog is one transaction for all.
+/// An operation on several disks has one list per disk. The lists advance together, and commit in
+/// one transaction.
 public final class Steps {
-  /// What a step does.
+  /// The action of a step.
   @FunctionalInterface
   public interface Work {
     void run() throws IOException;
   }
 
-  /// Asks files; changes nothing.
+  /// A condition that inspects files and changes nothing.
   @FunctionalInterface
   public interface Question {
     boolean isSo() throws IOException;
   }
 
-  /// Looks at files, and returns what the catalog is to learn of them.
+  /// Inspects files, and returns the change to make in the metadata.
   @FunctionalInterface
   public interface Look {
     Consumer<CatalogTx> look() throws IOException;
   }
 
-  /// @param name as a [io.varve.engine.StepHook] hears it; null for what belongs to its neighbour
-  /// @param apart from the same step of other disks
+  /// @param name reported to the [io.varve.engine.StepHook]; null for a part of the adjacent step
+  /// @param apart runs concurrently with the same step of other disks
   private record Step(@Nullable String name, Work work, boolean apart) {}
 
   private final Context context;
@@ -98,12 +98,12 @@ public final class Steps {
     this.proof = new Proof(context, site, recovering);
   }
 
-  /// Of a verb's own run.
+  /// An empty list for the operation's first run.
   static Steps of(Context context, String verb, PoolSite site, Intent intent) {
     return new Steps(context, verb, site, intent, false, false);
   }
 
-  /// Of a verb that was cut short, or failed.
+  /// An empty list for the recovery of an operation that was interrupted or failed.
   static Steps ofRecovery(
       Context context, String verb, PoolSite site, Intent intent, boolean crashed) {
     return new Steps(context, verb, site, intent, true, crashed);
@@ -113,7 +113,7 @@ public final class Steps {
     return site;
   }
 
-  /// The intent as the journal has it.
+  /// The arguments as the journal stores them.
   public Args args() {
     return intent.args();
   }
@@ -127,17 +127,17 @@ public final class Steps {
     return Fence.of(site, family());
   }
 
-  /// All disks of a verb on several.
+  /// The intents of all disks of the operation.
   public Group group() {
     return new Group(context, intent);
   }
 
-  /// True if this is not the verb's own run.
+  /// True during recovery.
   public boolean recovering() {
     return recovering;
   }
 
-  /// True for recovery after the verb's program died: then a verb is rather finished than undone.
+  /// True if the operation's process died or lost its lock. Recovery then prefers to complete it.
   public boolean crashed() {
     return crashed;
   }
@@ -146,30 +146,30 @@ public final class Steps {
     return site.file(PoolSite.fileName(layer));
   }
 
-  /// Layers that [#relabelFree] left as they are, because a program has them open.
+  /// The number of layers that [#relabelFree] skipped.
   public int inUse() {
     return inUse;
   }
 
-  /// Bytes that the store got back.
+  /// The bytes that deleting files has freed.
   public long freed() {
     return freed;
   }
 
-  /// What recovery does before it asks anything: it repairs an image, or waits for a VM.
+  /// Sets the first action of recovery, such as repairing an image or waiting for a VM.
   public Steps settled(Work work) {
     settled = work;
     return this;
   }
 
-  /// Closes a file once the steps have ended, however they did. What was written is durable by
-  /// then, so that a close that fails is no failure of the verb.
+  /// Closes a file when the steps end, also after a failure. Its data is durable by then, so close
+  /// errors are ignored.
   public void closeLater(Closeable file) {
     open.add(file);
   }
 
-  /// What comes before recovery where the verb fails. Recovery asks a VM by a connection of its
-  /// own, and some VMs have room for one.
+  /// Sets an action that runs between a failure and its recovery. Recovery opens its own connection
+  /// to a VM, and some VMs accept only one.
   public Steps onFailure(Runnable work) {
     failed = work;
     return this;
@@ -179,15 +179,15 @@ public final class Steps {
     failed.run();
   }
 
-  /// Here the verb is decided. Recovery goes on with the next step if the answer is yes, else back.
-  /// Without a question it goes on with the first step.
+  /// Marks the commit point. Recovery resumes with the next step if the condition holds, and rolls
+  /// back otherwise. Without a commit point it resumes with the first step.
   public Steps decided(Question question) {
     decidedAt = forward.size();
     decided = question;
     return this;
   }
 
-  /// Recovery goes back as well where a name that the verb gives was taken in between.
+  /// Makes recovery roll back if a name that the operation assigns has been taken meanwhile.
   public Steps unlessTaken() {
     mayClash = true;
     return this;
@@ -198,29 +198,29 @@ public final class Steps {
     return this;
   }
 
-  /// A step that runs at the same time as that of other disks. It works on files alone, and locks
-  /// those that disks share.
+  /// Adds a step that runs concurrently for all disks. It must not use the metadata, and must lock
+  /// any file that disks share.
   public Steps stepApart(@Nullable String name, Work work) {
     forward.add(new Step(name, work, true));
     return this;
   }
 
-  /// How recovery takes back the step before this.
+  /// Adds a rollback action. They run in reverse order.
   public Steps undone(@Nullable String name, Work work) {
     back.addFirst(new Step(name, work, false));
     return this;
   }
 
-  /// Nothing is taken back where the answer is yes: what the verb made was used since. Then the
-  /// verb had its end, and the books come from a copy that is older than that.
+  /// Skips the rollback if the condition holds, because what the operation created has been used.
+  /// The operation had then finished, and the metadata log was restored from an older copy.
   public Steps unlessUsed(Question question) {
     used = question;
     return this;
   }
 
-  /// Changes what frozen layers say of themselves, each in one sector.
+  /// Updates the identities in the headers of frozen layers, each with one sector write.
   ///
-  /// @param undo for what they said before
+  /// @param undo restores the previous identity
   public Steps relabel(
       String name,
       List<UUID> layers,
@@ -229,12 +229,12 @@ public final class Steps {
     return relabel(name, layers, change, undo, false);
   }
 
-  /// As [#relabel], for one layer whose change decides the verb: there is nothing to take back.
+  /// Like [#relabel], for a single update that is the commit point and needs no rollback.
   public Steps relabel(String name, UUID layer, UnaryOperator<VarveIdentity> change) {
     return relabel(name, List.of(layer), change, UnaryOperator.identity());
   }
 
-  /// As [#relabel], but leaves alone what a program has open.
+  /// Like [#relabel], but skips layers that another process has open.
   public Steps relabelFree(
       String name,
       List<UUID> layers,
@@ -263,12 +263,12 @@ public final class Steps {
         .undone(null, relabel::begin);
   }
 
-  /// True if the file of a layer is there, and is that layer.
+  /// Returns true if the layer's file exists and has its identity.
   public boolean isThere(UUID layer) throws IOException {
     return Proof.isLayer(file(layer), layer);
   }
 
-  /// True if the layer says of itself already what this change makes it say.
+  /// Returns true if the layer's header already has this update.
   public boolean says(UUID layer, UnaryOperator<VarveIdentity> change) throws IOException {
     return isThere(layer)
         && LayerFiles.identity(file(layer))
@@ -276,10 +276,10 @@ public final class Steps {
             .isPresent();
   }
 
-  /// Deletes the file of a layer, if it is still the one that was meant ([Proof]). Where a program
-  /// uses it, the verb ends here and its intent stays: that program may be the disk's VM.
+  /// Deletes a layer's file if it is still the intended one ([Proof]). If a process has it open,
+  /// which may be the disk's VM, the operation fails and its intent stays.
   ///
-  /// @param active whether the layer took the writes of a disk
+  /// @param active whether it was a disk's active layer
   public Steps unlink(String name, Path file, UUID layer, boolean active) {
     return step(
         name,
@@ -290,8 +290,8 @@ public final class Steps {
         });
   }
 
-  /// As [#unlink], for retired layers whose readers go on with the files that they have open. They
-  /// need no order among themselves: the folder is flushed once.
+  /// Like [#unlink], for retired layers whose readers continue with their open files. The order
+  /// does not matter, so the folder is flushed once.
   public Steps unlinkUnderReaders(String name, List<UUID> layers) {
     for (UUID layer : layers) {
       step(
@@ -305,18 +305,19 @@ public final class Steps {
     return step(null, () -> Directories.flush(site.folder()));
   }
 
-  /// True if [#unlink] would delete the file, and no program writes to it after a crash.
+  /// Returns true if [#unlink] would delete the file, and no process has written to it after a
+  /// crash.
   public boolean mayGo(UUID layer, boolean active) throws IOException {
     return proof.mayGo(file(layer), layer, active) && !(recovering && isUsed(layer));
   }
 
-  /// True if a file that the catalog does not know reads the layer, or a program writes to it.
+  /// Returns true if an unlisted file reads the layer, or a process writes to it.
   public boolean isUsed(UUID layer) throws IOException {
     return Files.exists(file(layer)) && proof.isUsed(file(layer), layer);
   }
 
-  /// Gives the file of one layer the place and the mode of another one's. A stranger's file that
-  /// lies there is set aside.
+  /// Replaces the file of one layer with that of another, keeping its mode. A foreign file with
+  /// that name is moved to `set-aside`.
   public Steps rename(String name, UUID from, UUID to) {
     return step(
         name,
@@ -349,7 +350,7 @@ public final class Steps {
     fence().replace(from, to);
   }
 
-  /// The side file learns of a layer that was frozen.
+  /// Adds a newly frozen layer to the chain index.
   public Steps frozen(UUID layer) {
     AtomicReference<@Nullable UUID> parent = new AtomicReference<>();
     return step(
@@ -359,18 +360,18 @@ public final class Steps {
         .stepApart(null, () -> new SideMaps(context).frozen(site, family(), layer, parent.get()));
   }
 
-  /// The side file learns that layers are gone, or that it is not known what became of them.
+  /// Removes layers from the chain index that are deleted, or whose state is unknown.
   public Steps lost(List<UUID> layers) {
     return step(null, () -> new SideMaps(context).lost(site, family(), layers));
   }
 
-  /// The last change of the catalog: with it the intent goes.
+  /// Sets the final transaction, which also deletes the intent.
   public Steps commit(Consumer<CatalogTx> change) {
     return commit(() -> change);
   }
 
-  /// As [#commit(Look)], where the verb has another lock than that of the family that it changes.
-  /// Recovery does not wait for that: the next verb tries again.
+  /// Like [#commit(Look)], for an operation that does not hold the lock of the family that it
+  /// changes. Recovery does not wait for that lock; the next operation retries.
   public Steps commitUnder(UUID other, Look look) {
     return step(
         "commit",
@@ -393,14 +394,14 @@ public final class Steps {
         });
   }
 
-  /// As [#commit(Consumer)], with a look at files that are complete by then.
+  /// Like [#commit(Consumer)], and inspects the finished files first.
   public Steps commit(Look look) {
     last = look;
     lastAt = forward.size();
     return this;
   }
 
-  /// Runs the lists of one verb on several disks: each step on all of them before the next one.
+  /// Runs the lists of one operation: each step on all disks before the next step.
   static void run(List<Steps> all) throws IOException {
     try {
       runFrom(all, 0);
@@ -415,7 +416,7 @@ public final class Steps {
     sideBySide(all, steps -> steps.forward.subList(steps.end(), steps.forward.size()));
   }
 
-  /// Where the last change of the catalog comes.
+  /// The index of the step that follows the final transaction.
   private int end() {
     return last == null ? forward.size() : lastAt;
   }
@@ -459,7 +460,7 @@ public final class Steps {
       try {
         file.close();
       } catch (IOException _) {
-        // At most clusters are leaked, which a check gives back.
+        // At worst clusters are leaked, which a repair reclaims.
       }
     }
     open.clear();
@@ -498,7 +499,7 @@ public final class Steps {
     take(step, null);
   }
 
-  /// @param others steps of other disks that are under way; null if there are none
+  /// @param others the running steps of other disks; null for an operation on one disk
   private void take(Step step, @Nullable Together others) throws IOException {
     if (step.name != null) {
       context.step(verb, step.name);

@@ -12,12 +12,13 @@ import java.nio.file.Path;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 
-/// The file of a layer that a VM has just left. Its new header and its new mode share one flush.
+/// Freezes a layer that a VM has just switched away from. Its new header and its new mode share one
+/// flush.
 public final class Freezing extends ForwardingStorage {
   private final Path file;
   private boolean written;
 
-  /// True from the change of the header on. A repair may come before it.
+  /// True once the header is being changed. A repair may precede that.
   private boolean last;
 
   private Freezing(FileStorage open) {
@@ -25,8 +26,8 @@ public final class Freezing extends ForwardingStorage {
     this.file = open.path();
   }
 
-  /// Gives the layer a frozen role, then takes the permission to write from its file. Returns the
-  /// size of its disk. After a crash the mode is no proof of a durable header.
+  /// Gives the layer a frozen role, then removes its write permission. Returns its virtual size.
+  /// After a crash, the mode does not prove that the header is durable.
   public static long freeze(Path file, UUID id, UnaryOperator<VarveIdentity> role)
       throws IOException {
     Freezing storage = new Freezing(LayerFiles.unfrozen(file, LockMode.FILLER));

@@ -34,11 +34,10 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// What happens to layer files. Every method can be repeated after a crash.
+/// Creates, opens, freezes and deletes layer files. Every method is idempotent.
 ///
-/// A frozen layer has mode 0444, and its header says that it is frozen; [#openActive] refuses it
-/// even where the user is root. [#openFrozen] is for merges and for changing what a layer says of
-/// itself, and only the verbs of this package reach it.
+/// A frozen layer has mode 0444 and a frozen role in its header; [#openActive] refuses it even for
+/// root. [#openFrozen] is only for merges and header updates.
 public final class LayerFiles {
   /// The largest cluster: header, extensions and backing name.
   private static final long WIPED = 2 << 20;
@@ -93,8 +92,8 @@ public final class LayerFiles {
     }
   }
 
-  /// What the file says of itself, read beside any program that has it open; empty for an image of
-  /// another maker.
+  /// Reads the identity from the header, even while another process has the file open. Empty for an
+  /// image that Varve did not create.
   ///
   /// @throws NoSuchFileException if there is no such file
   public static Optional<VarveIdentity> identity(Path file) throws IOException {
@@ -123,14 +122,14 @@ public final class LayerFiles {
     }
   }
 
-  /// Changes with every write to the file; null if there is none.
+  /// The file's size and modification time, or null if it is missing.
   public static @Nullable String stamp(Path file) throws IOException {
     return Files.isRegularFile(file)
         ? Files.size(file) + " " + Files.getLastModifiedTime(file).toInstant()
         : null;
   }
 
-  /// True if the file is there and says that it is this layer.
+  /// Returns true if the file exists and has this identity.
   public static boolean isLayer(Path file, UUID id) throws IOException {
     if (!Files.exists(file)) {
       return false;
@@ -138,29 +137,30 @@ public final class LayerFiles {
     return identity(file).map(own -> own.layerId().equals(id)).orElse(false);
   }
 
-  /// Opens a file read-only, also while a VM writes it: for headers, tables and sizes.
+  /// Opens a file read-only, even while a VM writes to it, to inspect its header, tables and size.
   public static Qcow2Layer openToLook(Path file) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE),
         Qcow2Options.readOnly());
   }
 
-  /// As [#openToLook], for a layer that is told of: what was cut off its end is missed.
+  /// Like [#openToLook], but reports a truncated file instead of reading zeros.
   public static Qcow2Layer openWhole(Path file) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE),
         Qcow2Options.readOnly().withRequireWhole(true));
   }
 
-  /// Refuses a file that another program writes to. To be called before an index is called damaged:
-  /// a VM has parts of it in memory alone.
+  /// Refuses a file that another process writes to. Call this before reporting damaged metadata,
+  /// because a VM keeps some of it only in memory.
   public static void requireUnwritten(Path file) throws IOException {
     FileStorage.open(file, FileAccess.READ_ONLY, LockMode.SHARED_READER).close();
   }
 
-  /// Looks at the whole index.
+  /// Checks all mapping tables.
   ///
-  /// @throws io.varve.image.CorruptImageException if it names a cluster behind the end of the file
+  /// @throws io.varve.image.CorruptImageException if one refers to a cluster beyond the end of the
+  ///   file
   public static void requireWhole(Path file) throws IOException {
     Qcow2Options options = Qcow2Options.readOnly().withRequireWhole(true);
     try (Qcow2Layer layer =
@@ -172,7 +172,7 @@ public final class LayerFiles {
     }
   }
 
-  /// Opens the active layer of a disk for changing it.
+  /// Opens a disk's active layer for writing.
   ///
   /// @throws DamagedException if the file is not that layer, or is frozen
   public static Qcow2Layer openActive(Path file, UUID id) throws IOException {
@@ -199,7 +199,7 @@ public final class LayerFiles {
     }
   }
 
-  /// What an open layer says of itself.
+  /// Returns the identity of an open layer.
   ///
   /// @throws DamagedException if it is another layer
   public static VarveIdentity requireLayer(Qcow2Layer layer, UUID id) throws IOException {
@@ -217,7 +217,7 @@ public final class LayerFiles {
     return own;
   }
 
-  /// Opens a frozen layer for the journal's own work; freeze it again afterwards.
+  /// Makes a frozen layer writable and opens it. The caller freezes it again.
   public static Qcow2Layer openFrozen(Path file, UUID id) throws IOException {
     thaw(file);
     Qcow2Layer layer = openForWriting(file);
@@ -230,19 +230,19 @@ public final class LayerFiles {
     }
   }
 
-  /// Opens a frozen layer for changes that no reader of its chain sees; it may be open for reading
-  /// elsewhere. Its mode is that of a frozen layer all the time but for a moment.
+  /// Opens a frozen layer for changes that are invisible to its readers, who may keep it open. Its
+  /// mode is writable only while it is being opened.
   ///
-  /// @throws io.varve.image.ImageInUseException if a program writes to it, or fills it in
+  /// @throws io.varve.image.ImageInUseException if another process writes to it or merges into it
   public static Qcow2Layer openFilling(Path file) throws IOException {
     return Qcow2Layer.open(unfrozen(file, LockMode.FILLER), readWrite().withRequireWhole(true));
   }
 
-  /// Changes what a layer says of itself, beside its readers; writes nothing where it says so
-  /// already.
+  /// Updates the identity in a layer's header, even while it has readers. Writes nothing if it is
+  /// up to date.
   ///
   /// @throws DamagedException if the file is another layer
-  /// @throws io.varve.image.ImageInUseException if a program writes to it, or fills it in
+  /// @throws io.varve.image.ImageInUseException if another process writes to it or merges into it
   public static void relabel(Path file, UUID id, UnaryOperator<VarveIdentity> change)
       throws IOException {
     VarveIdentity next;
@@ -266,23 +266,23 @@ public final class LayerFiles {
     }
   }
 
-  /// A crash may have come while the file could be written.
+  /// A crash may have left the file writable.
   private static void refreeze(Path file, VarveIdentity own) throws IOException {
     if (own.role() != VarveIdentity.Role.ACTIVE) {
       protect(file);
     }
   }
 
-  /// As [#freeze]; costs no flush where that was done before.
+  /// Like [#freeze], without a flush if the file is already read-only.
   public static void protect(Path file) throws IOException {
     if (Files.getPosixFilePermissions(file).contains(PosixFilePermission.OWNER_WRITE)) {
       freeze(file);
     }
   }
 
-  /// Opens a file for writing whatever its mode, and leaves it the mode that it has.
+  /// Opens a file for writing even if it is read-only, and keeps its mode.
   public static FileStorage unfrozen(Path file, LockMode lock) throws IOException {
-    // The mode keeps no root out, and then it needs no change.
+    // Root can open it without a change of mode.
     boolean thawed = !Files.isWritable(file);
     thaw(file);
     try {
@@ -294,7 +294,7 @@ public final class LayerFiles {
     }
   }
 
-  /// For a verb that checks for itself which layer it has.
+  /// Opens a layer for writing. The caller checks its identity.
   public static Qcow2Layer openForWriting(Path file) throws IOException {
     return Qcow2Layer.open(Fence.openForWriting(file, LockMode.WRITER), readWrite());
   }
@@ -308,7 +308,7 @@ public final class LayerFiles {
     return layer;
   }
 
-  /// How the engine opens a layer that may be frozen, to change what no disk shows.
+  /// The options for changes to a possibly frozen layer that do not alter the content of any disk.
   public static Qcow2Options readWrite() {
     return Qcow2Options.readWrite().withSealKept(true);
   }
@@ -321,29 +321,28 @@ public final class LayerFiles {
     }
   }
 
-  /// Takes the permission to write from a file.
+  /// Removes all write permissions from a file.
   public static void freeze(Path file) throws IOException {
     Fence.setWritable(file, false);
   }
 
-  /// Opens a file with the lock of a writer, to prove that nobody uses it. Whether it is a healthy
-  /// image does not matter.
+  /// Takes a writer's lock, which proves that nobody uses the file. The image may be damaged.
   public static FileStorage claim(Path file) throws IOException {
     thaw(file);
     return Fence.openForWriting(file, LockMode.WRITER);
   }
 
-  /// Gives the permission to write back, where this user lacks it.
+  /// Makes a file writable if this user cannot write to it.
   public static void thaw(Path file) throws IOException {
     if (Files.exists(file) && !Files.isWritable(file)) {
       Fence.setWritable(file, true);
     }
   }
 
-  /// Deletes a layer's file if nobody uses it, durably. Returns the bytes that the store gets back;
-  /// 0 if it was gone already. A block device is left as it is.
+  /// Deletes a layer's file durably. Returns the bytes freed, or 0 if it was already missing. On a
+  /// block device, only the header is wiped.
   ///
-  /// @throws io.varve.image.ImageInUseException if a program does
+  /// @throws io.varve.image.ImageInUseException if a process has it open
   public static long delete(Fence fence, Path file) throws IOException {
     if (!Files.exists(file)) {
       Directories.flush(folderOf(file));
@@ -361,8 +360,8 @@ public final class LayerFiles {
     }
   }
 
-  /// Refuses a chain in which a file is not the layer that the one above it stands on: a file that
-  /// was replaced by another one, or a header that another program changed.
+  /// Refuses a chain in which a backing file is not the expected layer, because a file was replaced
+  /// or another program changed a header.
   public static void requireLineage(Chain chain) throws IOException {
     List<Layer> layers = chain.layers();
     for (int i = 0; i < layers.size(); i++) {
@@ -399,7 +398,7 @@ public final class LayerFiles {
     return layer.identity().map(own -> own.layerId().equals(id)).orElse(false);
   }
 
-  /// A device cannot be unlinked: its header goes, so that nothing finds an image there any more.
+  /// A device cannot be deleted. Without its header it is no longer an image.
   private static void wipe(Path device) throws IOException {
     try (FileStorage claimed = claim(device)) {
       claimed.zero(0, Math.min(WIPED, claimed.size()));

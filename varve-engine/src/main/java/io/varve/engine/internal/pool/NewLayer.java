@@ -18,21 +18,20 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// The bytes of an empty layer, put together once and written as often as there are layers that
-/// differ in nothing but their identity. In memory, because a file that nobody knows yet needs none
-/// of the barriers between its parts.
+/// The content of an empty layer, laid out once in memory and written for any number of layers that
+/// differ only in their identity. An unpublished file needs no flushes between its parts.
 public final class NewLayer {
-  /// What file systems give out at least.
+  /// The smallest unit that file systems allocate.
   private static final int BLOCK = 4096;
 
   private static final byte[] ZEROS = new byte[BLOCK];
 
   private static final int MOST_SHAPES = 32;
 
-  /// Overlays that were laid out, by [#shape].
+  /// Cached layouts of overlays, by [#shape].
   private static final Map<List<Object>, NewLayer> OVERLAYS = new ConcurrentHashMap<>();
 
-  /// A stretch of the file that is not zero.
+  /// A non-zero range of the file.
   private record Piece(long position, ByteBuffer bytes) {}
 
   private final HeaderArea header;
@@ -67,7 +66,7 @@ public final class NewLayer {
     return new NewLayer(header, like.tables, like.length);
   }
 
-  /// All options of a plain overlay but its backing file and its identity.
+  /// All options of a plain overlay except its backing file and identity.
   private static List<Object> shape(Qcow2CreateOptions o) {
     return List.of(
         o.size(),
@@ -98,7 +97,7 @@ public final class NewLayer {
     return new NewLayer(HeaderArea.parse(first.flip()), tables, image.size());
   }
 
-  /// What each file takes, its header in one block.
+  /// The bytes that each file allocates, with one block for the header.
   public long bytes() {
     return BLOCK + tables.stream().mapToLong(piece -> piece.bytes.remaining()).sum();
   }
@@ -116,8 +115,8 @@ public final class NewLayer {
     }
   }
 
-  /// Adds what is not zero: the tables of an empty layer have a few entries in a cluster each, and
-  /// the rest of them needs no place.
+  /// Adds the non-zero blocks. The tables of an empty layer have few entries, and the rest stays
+  /// sparse.
   private static void addFilled(List<Piece> pieces, long position, byte[] bytes) {
     for (int end = 0; end < bytes.length; ) {
       int start = end;

@@ -14,9 +14,9 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Names of renamed disks whose own files do not all say so yet: a VM that has its disk open owns
-/// the header. One file for each disk in the folder `renamed` of a virtual pool, called by the
-/// disk's id, with its name as text. It counts above the headers, and goes once they say the same.
+/// The new names of disks whose headers cannot all be updated yet, because a VM has the disk open.
+/// Each is a text file in the pool's folder `renamed`, named after the disk's id. It overrides the
+/// headers, and is deleted once they agree.
 public final class NewNames {
   public static final String FOLDER = "renamed";
 
@@ -24,7 +24,7 @@ public final class NewNames {
 
   private NewNames() {}
 
-  /// Notes a name in place of an earlier one; durable on return.
+  /// Records a name durably, replacing an earlier one.
   public static void note(Fence fence, UUID disk, String name) throws IOException {
     PoolSite site = fence.site();
     Path folder = site.root().resolve(FOLDER);
@@ -35,7 +35,7 @@ public final class NewNames {
     fence.write(folder.resolve(disk.toString()), (name + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
-  /// The name that is noted for a disk.
+  /// The recorded name of a disk.
   public static Optional<String> of(PoolSite site, UUID disk) throws IOException {
     Path file = site.root().resolve(FOLDER).resolve(disk.toString());
     return site.virtual() && Files.exists(file) ? read(file) : Optional.empty();
@@ -48,7 +48,7 @@ public final class NewNames {
     return Optional.of(Files.readString(file).strip()).filter(Names::isValid);
   }
 
-  /// All that are noted, by disk.
+  /// All recorded names, by disk.
   public static Map<UUID, String> all(PoolSite site) throws IOException {
     Map<UUID, String> names = new HashMap<>();
     Path folder = site.root().resolve(FOLDER);
@@ -74,7 +74,7 @@ public final class NewNames {
     }
   }
 
-  /// The headers say it, or the disk is gone.
+  /// Deletes the marker, once the headers have the name or the disk is deleted.
   public static void forget(Fence fence, UUID disk) throws IOException {
     Path folder = fence.site().root().resolve(FOLDER);
     if (fence.site().virtual() && fence.delete(folder.resolve(disk.toString()))) {

@@ -11,13 +11,13 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/// Finds a file that holds another state than its row means. A pool and its copy share the id of an
-/// active layer, and each may freeze that layer at a time of its own. A delete by the books of the
-/// one must not take the state of the other.
+/// Detects a file that contains a different state than its row records. A pool and its copy share
+/// the id of an active layer, and each may freeze that layer at a different time. A delete that
+/// relies on the metadata of one must not destroy the state of the other.
 public final class OtherState {
   private OtherState() {}
 
-  /// True if the row is of a frozen layer, and the header of a disk or of another snapshot.
+  /// Returns true if the row is of a frozen layer, and the header is active or of another snapshot.
   public static boolean is(LayerRow row, VarveIdentity header) {
     if (row.role() == NodeRole.ACTIVE || !header.layerId().equals(row.id())) {
       return false;
@@ -29,17 +29,17 @@ public final class OtherState {
     };
   }
 
-  /// As [#is], by the file of the row.
+  /// Like [#is], and reads the header from the row's file.
   public static boolean isIn(PoolSite site, LayerRow row) throws IOException {
     try {
       return LayerFiles.identity(site.file(row)).filter(header -> is(row, header)).isPresent();
     } catch (NoSuchFileException | ImageException _) {
-      // A file that is missing or damaged holds no state.
+      // A missing or damaged file contains no state.
       return false;
     }
   }
 
-  /// Refuses a row whose file holds another state.
+  /// Refuses a row whose file contains a different state.
   public static void requireNone(PoolSite site, LayerRow row) throws IOException {
     if (isIn(site, row)) {
       throw new DamagedException(

@@ -8,11 +8,11 @@ import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 
-/// What the overlay on a layer looks like: empty, of the same size and clusters, with subclusters
-/// if the pool or the base has them, naming its base by the plain file name, so that the pool can
-/// move. Version 3 always: an overlay must be able to state zeros.
+/// The options of a new overlay: it has the size and cluster size of its backing file, and
+/// subclusters if the pool or the backing file has them. The backing name is relative, so that the
+/// pool can be moved. The version is always 3, which can record zero clusters.
 public final class Overlays {
-  /// Below that, 32 parts of a cluster would be smaller than a sector.
+  /// With smaller clusters, a subcluster would be smaller than a sector.
   private static final int LEAST_CLUSTER = 16 << 10;
 
   private Overlays() {}
@@ -22,7 +22,7 @@ public final class Overlays {
     return shape(site, base, base.virtualSize()).withBacking(reference(baseFile)).withIdentity(own);
   }
 
-  /// A layer of that size with the clusters of its base.
+  /// A layer of that size with the cluster size of its backing file.
   public static Qcow2CreateOptions shape(PoolSite site, Qcow2Info base, long size)
       throws IOException {
     boolean extended = base.extendedL2() || extendedL2(site, base.clusterSize(), base.version());
@@ -31,14 +31,14 @@ public final class Overlays {
         .withExtendedL2(extended);
   }
 
-  /// A layer of that size with clusters of the usual size.
+  /// A layer of that size with the default cluster size.
   public static Qcow2CreateOptions shape(PoolSite site, long size) throws IOException {
     Qcow2CreateOptions usual = Qcow2CreateOptions.ofSize(size);
     return usual.withExtendedL2(extendedL2(site, 1 << usual.clusterBits(), usual.version()));
   }
 
-  /// Whether a new layer of the pool has subclusters if nobody says so. A user who asked for
-  /// version 2 has readers that know no subclusters.
+  /// Whether a new layer has subclusters by default. A user who chose version 2 has readers that do
+  /// not support them.
   public static boolean extendedL2(PoolSite site, int clusterSize, int version) throws IOException {
     return version >= 3 && clusterSize >= LEAST_CLUSTER && site.extendedL2();
   }

@@ -11,9 +11,9 @@ import java.nio.file.Path;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What the verbs that this home began are to do beyond their pool: to files of other places, and
-/// to VMs that the home knows by name. The books of a pool may come from a stranger, who could name
-/// any file of this host there, so that recovery takes such things from here alone.
+/// The home's record of the intents that it started and that refer to files outside the pool, or to
+/// VMs. A pool's metadata is untrusted and could name any file on this host, so recovery takes such
+/// arguments only from here.
 public final class OwnIntents {
   private final Path folder;
   private final Path empty;
@@ -27,19 +27,19 @@ public final class OwnIntents {
     return folder.resolve(intent.toString());
   }
 
-  /// Keeps the arguments, also over a crash of the host. Called before the intent is written.
+  /// Stores the arguments durably. Called before the intent is journaled.
   public void note(UUID intent, String args) throws IOException {
     AtomicFile.createFolder(folder);
     AtomicFile.singleWriter(file(intent)).write(args);
   }
 
-  /// Notes only that this home began the intent, and not durably. The note is a link to an empty
-  /// file: a file of its own would cost an inode for each disk and verb.
+  /// Records only that this home started the intent, without a flush. The record is a hard link to
+  /// an empty file, which saves an inode per disk and operation.
   public void mark(UUID intent) throws IOException {
     try {
       Files.createLink(file(intent), empty);
     } catch (FileSystemException | UnsupportedOperationException _) {
-      // The first note of this home, or a file system without links.
+      // The home's first record, or a file system without hard links.
       AtomicFile.createFolder(folder);
       Files.writeString(file(intent), "");
       if (Files.notExists(empty)) {
@@ -48,7 +48,7 @@ public final class OwnIntents {
     }
   }
 
-  /// The arguments of an intent that this home wrote, else null. Empty after [#mark].
+  /// Returns the arguments of an intent that this home started, or null. Empty after [#mark].
   public @Nullable String args(UUID intent) throws IOException {
     try {
       return Files.readString(file(intent), StandardCharsets.UTF_8);
@@ -61,7 +61,7 @@ public final class OwnIntents {
     try {
       Files.deleteIfExists(file(intent));
     } catch (IOException _) {
-      // Nothing asks for it again.
+      // A leftover record is never read.
     }
   }
 }

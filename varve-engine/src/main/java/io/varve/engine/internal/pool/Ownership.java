@@ -14,10 +14,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
-/// The owner and group of a file by number, and what its mode allows. For their names Java asks the
-/// host's directory of users, each time.
-///
-/// @param mode as it was when it was looked at
+/// The numeric owner and group of a file, and its mode. Asking for names would query the host's
+/// user directory each time.
 public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
   private static final int ROOT = 0;
   private static final String USER = "uid";
@@ -44,8 +42,8 @@ public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
     return (int) Objects.requireNonNull(found.get(name));
   }
 
-  /// What files and folders get that are new in a folder which several users may share: its owner
-  /// and group, and the permissions of group and others to read and write.
+  /// Shares a new file or folder like its parent folder: it gets the owner, the group, and the read
+  /// and write permissions of group and others.
   public static void share(Path folder, Path made) throws IOException {
     Ownership like = of(folder);
     Ownership now = of(made);
@@ -76,14 +74,14 @@ public record Ownership(int user, int group, Set<PosixFilePermission> mode) {
     }
   }
 
-  /// Gives a new file the same owner, group and mode; it can always be written by its owner.
+  /// Gives a new file this owner, group and mode, plus write permission for the owner.
   public void giveTo(Path file) throws IOException {
     Set<PosixFilePermission> all = EnumSet.of(PosixFilePermission.OWNER_WRITE);
     all.addAll(mode);
     giveTo(file, of(file), all);
   }
 
-  /// Gives a new file the same owner and group.
+  /// Gives a new file this owner and group.
   public void giveOwnerTo(Path file) throws IOException {
     Ownership now = of(file);
     giveTo(file, now, now.mode);

@@ -19,19 +19,17 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps verbs on the same disks from each other, between threads and between processes.
+/// The locks that serialize operations, between threads, processes and hosts.
 ///
-/// One lock file per pool, `varve-pool.lock` in the folder of a virtual pool (so that two catalogs
-/// that know the same pool exclude each other too), in the catalog's home for an external one. Byte
-/// 0 stands for the whole pool: a rescan takes it exclusively, every verb shares it. Each family of
-/// disks (those that share layers) has a byte of its own, at a position made from its id: a verb
-/// takes it exclusively, opening a session shares it for the moment of opening.
+/// Each pool has one lock file: `varve-pool.lock` in a virtual pool, or a file in the home for
+/// external storage. Byte 0 represents the pool; a rescan locks it exclusively and every operation
+/// shares it. Each family (the disks that share layers) has a byte derived from its id, which an
+/// operation locks exclusively and the opening of a session shares. Each job has a byte that its
+/// runner locks.
 ///
-/// A job has a byte as well, which its runner holds, and so has the migration to the current
-/// format.
-///
-/// The locks are open-file-description locks: they go when their holder dies, so a program that
-/// gets one and finds an intent in the journal knows that its writer is dead.
+/// They are open-file-description locks, released when their holder dies or a shared file system
+/// evicts its host. A new holder first fences off the earlier ones ([Fence]), and may then recover
+/// any intent in the journal.
 public final class PoolLocks {
   private static final Duration STEP = Duration.ofMillis(20);
   static final String LOCK_FILE = "varve-pool.lock";
@@ -74,39 +72,39 @@ public final class PoolLocks {
     }
   }
 
-  /// A lock on nothing.
+  /// A placeholder that locks nothing.
   public static Held nothing() {
     return new Held(null, null);
   }
 
-  /// The family alone, for a verb.
+  /// Locks a family exclusively, for an operation.
   public Held exclusive(PoolSite site, UUID family) throws IOException {
     return waitFor(site, family, true);
   }
 
-  /// The family together with other openers of sessions.
+  /// Locks a family shared, for opening a session.
   public Held shared(PoolSite site, UUID family) throws IOException {
     return waitFor(site, family, false);
   }
 
-  /// The whole pool alone.
+  /// Locks the whole pool exclusively.
   public Held wholePool(PoolSite site) throws IOException {
     return waitFor(site, null, true);
   }
 
-  /// The whole pool alone, to look at it and change nothing. In a file system that is mounted
-  /// read-only no verb can be at work, and there is no lock to be had.
+  /// Locks the whole pool for an inspection. On a read-only mount no lock can be taken, and none is
+  /// needed.
   public Held wholePoolToLook(PoolSite site) throws IOException {
     boolean readOnly = site.virtual() && FileSystemKind.readOnly(site.root());
     return readOnly ? nothing() : wholePool(site);
   }
 
-  /// The family alone, or null at once where a verb holds it.
+  /// Like [#exclusive], but returns null instead of waiting.
   public @Nullable Held tryExclusive(PoolSite site, UUID family) throws IOException {
     return attempt(site, family, true);
   }
 
-  /// True if a verb is at work in the family. Takes no lock, so that it keeps none away.
+  /// Returns true if the family is locked. Takes no lock, so it blocks nobody.
   public boolean isTaken(PoolSite site, UUID family) throws IOException {
     Path file = lockFile(site);
     if (!Files.exists(file)) {
@@ -118,8 +116,8 @@ public final class PoolLocks {
     }
   }
 
-  /// The right to run a job, or null at once where a program has it. Stands beside all other locks,
-  /// so that a job keeps no verb away.
+  /// Locks a job, or returns null if another runner has it. It conflicts with no other lock, so a
+  /// job blocks no operation.
   public @Nullable Held tryJob(PoolSite site, UUID job) throws IOException {
     Taking taking = locks -> locks.tryExclusive(position(job), 1);
     return fenced(site, LockScope.job(job), take(lockFile(site), true, taking), taking);
@@ -179,14 +177,14 @@ public final class PoolLocks {
     }
   }
 
-  /// Marks a snapshot as needed by a command that runs; [#isTaken] with its id finds the mark.
+  /// Marks a snapshot as in use by a running command; [#isTaken] with its id finds the mark.
   public Held reading(PoolSite site, UUID snapshot) throws IOException {
     Held held = lock(lockFile(site), false, locks -> locks.tryShared(position(snapshot), 1));
     return held == null ? nothing() : held;
   }
 
-  /// Says that this engine has long chains of a family open; or, exclusively, makes sure that no
-  /// other has. Null if that is not so.
+  /// Shared: announces that this engine has long chains of a family open. Exclusive: proves that no
+  /// other engine has. Returns null on a conflict.
   public @Nullable Held trySessions(PoolSite site, UUID family, boolean exclusive)
       throws IOException {
     long position =
@@ -254,7 +252,7 @@ public final class PoolLocks {
       throws IOException {
     Path file = lockFile(site);
     if (!exclusive && !Files.exists(file) && !Files.isWritable(file.getParent())) {
-      // A read-only folder where nobody ever wrote: there is no one to exclude.
+      // A read-only pool that was never locked has no writer to exclude.
       return nothing();
     }
     if (family == null) {
@@ -271,12 +269,12 @@ public final class PoolLocks {
     return exclusive ? locks.tryExclusive(position, 1) : locks.tryShared(position, 1);
   }
 
-  /// Tries to take locks; false where another holder is in the way.
+  /// Tries to take locks. Returns false on a conflict.
   private interface Taking {
     boolean take(FileLocks locks) throws IOException;
   }
 
-  /// As [#lock]. What others have written until then is to be read.
+  /// Like [#lock], and invalidates cached rows, which the previous holder may have changed.
   private static @Nullable Held take(Path file, boolean exclusive, Taking taking)
       throws IOException {
     Held held = lock(file, exclusive, taking);
@@ -286,7 +284,7 @@ public final class PoolLocks {
     return held;
   }
 
-  /// Null, having taken nothing, where another holder is in the way.
+  /// Returns null, holding nothing, on a conflict.
   private static @Nullable Held lock(Path file, boolean exclusive, Taking taking)
       throws IOException {
     Fd fd = open(file, exclusive);
@@ -317,7 +315,7 @@ public final class PoolLocks {
     }
   }
 
-  /// Makes the lock file of a new pool, for all users who may write to its folder.
+  /// Creates a pool's lock file and its `work` folder, for all users who may write to the pool.
   public static void prepare(Path folder) throws IOException {
     Path file = folder.resolve(LOCK_FILE);
     open(file, false).close();
@@ -330,7 +328,7 @@ public final class PoolLocks {
     WorkFolder.prepare(folder);
   }
 
-  /// The file that has the locks of a pool.
+  /// The lock file of a pool.
   public Path lockFile(PoolSite site) throws IOException {
     return site.virtual() ? site.root().resolve(LOCK_FILE) : homeLockFile(site);
   }
@@ -341,7 +339,7 @@ public final class PoolLocks {
     return folder.resolve(site.row().id() + ".lock");
   }
 
-  /// A byte beyond the pool's own; two families on one byte would only wait for each other.
+  /// A byte other than the pool's. Two families that map to one byte merely wait for each other.
   private static long position(UUID family) {
     long mixed = family.getMostSignificantBits() ^ family.getLeastSignificantBits();
     return 1 + (mixed & (Long.MAX_VALUE >>> 1));

@@ -17,13 +17,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
-/// Where the files of one pool lie.
+/// The paths of one pool.
 ///
-/// On virtual storage: `varve-pool.json`, `varve-pool.lock`, and the folder `layers` with one
-/// `<layer id>.qcow2` per layer, whose backing names are plain file names, so that the pool can
-/// move.
-///
-/// @param row the pool as the catalog has it
+/// A virtual pool has `varve-pool.json`, `varve-pool.lock`, and the folder `layers` with one
+/// `<layer id>.qcow2` per layer. Backing names are relative, so that the pool can be moved.
 public record PoolSite(PoolRow row) {
   public static final String LAYERS = "layers";
   public static final String INDEX = "index";
@@ -31,7 +28,7 @@ public record PoolSite(PoolRow row) {
   public static final String RECEIVING = "receiving";
   public static final String SUFFIX = ".qcow2";
 
-  /// What a file is called while it is being made; never read, deleted by recovery.
+  /// The suffix of a file that is being created. Nothing reads it, and recovery deletes it.
   public static final String UNFINISHED = ".new";
 
   public boolean virtual() {
@@ -42,13 +39,13 @@ public record PoolSite(PoolRow row) {
     return Path.of(row.path());
   }
 
-  /// The folder of layer files; on external storage the place itself.
+  /// The folder of the layer files; for external storage, the pool's own path.
   public Path folder() {
     return virtual() ? root().resolve(LAYERS) : root();
   }
 
-  /// @param name within the folder of layers; on external storage a whole path
-  /// @throws DamagedException if a virtual pool names a file of another place
+  /// @param name relative to the folder of layers; an absolute path for external storage
+  /// @throws DamagedException if a virtual pool names a file outside that folder
   public Path file(String name) {
     if (!virtual()) {
       return Path.of(name);
@@ -66,21 +63,22 @@ public record PoolSite(PoolRow row) {
     return file(layer.file());
   }
 
-  /// True if a program reads a layer through an overlay that is not in the pool: it has none of the
-  /// layers open that stand on this one. A Varve with a long chain open may have neither, and locks
-  /// the pool. A reader that this process cannot inspect counts too.
+  /// Returns true if a process reads a layer through an overlay outside the pool, which shows as
+  /// having none of the layer's children open. A Varve process with a long chain may have none open
+  /// either, and is recognised by its lock on the pool. A reader that cannot be inspected counts as
+  /// true.
   public boolean isReadBeside(LayerRow layer, List<LayerRow> above) throws IOException {
     List<Path> known = new ArrayList<>(above.stream().map(this::file).toList());
     known.add(root().resolve(PoolLocks.LOCK_FILE));
     return OtherReaders.anyBeside(file(layer), known);
   }
 
-  /// How the catalog and backing names spell the file of a new layer.
+  /// The file name of a new layer, as the metadata and backing names record it.
   public static String fileName(UUID layer) {
     return layer + SUFFIX;
   }
 
-  /// The layer that a file is named after, as [#fileName] does it; empty for other names.
+  /// The inverse of [#fileName]; empty for other names.
   public static Optional<UUID> layerOf(Path file) {
     String name = String.valueOf(file.getFileName());
     try {
@@ -91,7 +89,7 @@ public record PoolSite(PoolRow row) {
     }
   }
 
-  /// Layers name only each other; images on external storage stand alone.
+  /// Layers may refer only to each other, and images on external storage to nothing.
   public OpenGate gate() {
     return virtual() ? OpenGate.confinedTo(List.of(folder())) : OpenGate.closed();
   }
@@ -101,7 +99,7 @@ public record PoolSite(PoolRow row) {
     return virtual() && PoolFile.read(root()).extendedL2();
   }
 
-  /// @throws StoreException if the place is gone or is another pool
+  /// @throws StoreException if the path is missing or belongs to another pool
   public void requirePresent() throws IOException {
     if (virtual()) {
       requirePoolFile();
@@ -136,7 +134,7 @@ public record PoolSite(PoolRow row) {
     return found;
   }
 
-  /// @throws StoreException if none of the images is there
+  /// @throws StoreException if none of the images exists
   public void requireAny(List<LayerRow> images) {
     if (!images.isEmpty() && images.stream().noneMatch(row -> Files.exists(file(row)))) {
       throw gone("none of its images is in " + root());

@@ -32,17 +32,17 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.concurrent.CancellationException;
 
-/// Turns what the layers beneath throw into what a user can act on.
+/// Translates low-level exceptions into errors that name a cause and a fix.
 public final class Problems {
   private Problems() {}
 
-  /// Work of a verb.
+  /// The body of an engine call.
   @FunctionalInterface
   public interface Body<T> {
     T run() throws IOException;
   }
 
-  /// Runs the work of a verb; whatever it throws comes out as a [VarveException].
+  /// Runs an engine call, and translates any exception into a [VarveException].
   public static <T> T guard(Body<T> body) {
     try {
       return Call.run(body);
@@ -73,7 +73,7 @@ public final class Problems {
     };
   }
 
-  /// What went wrong, in one sentence, for the row of a job.
+  /// The cause of a failure in one sentence, for a job's row.
   public static String reason(Exception e) {
     return e instanceof JobWaitException ? messageOf(e) : of(e).reason();
   }
@@ -89,7 +89,7 @@ public final class Problems {
         e);
   }
 
-  /// A timeout of a socket is of the same kind, and none.
+  /// A socket timeout is a subclass of InterruptedIOException, but is no interrupt.
   private static boolean isInterrupt(IOException e) {
     return e instanceof ClosedByInterruptException || e.getClass() == InterruptedIOException.class;
   }
@@ -133,7 +133,7 @@ public final class Problems {
           message.contains("missing")
               ? new DamagedException(
                   ProblemCode.LAYER_MISSING,
-                  // The library advises a rebase, which is not for the layers of a pool.
+                  // The library suggests a rebase, which is wrong for the layers of a pool.
                   message.replaceFirst("; restore it, or name.*", ""),
                   lost(message),
                   e)
@@ -166,7 +166,7 @@ public final class Problems {
     };
   }
 
-  /// What helps against an error of the system that has no exception of its own.
+  /// The fix for a system error that has no exception class of its own.
   private static String cureOf(String message) {
     if (message.contains("(EMFILE)")) {
       return "Let this program open more files: 'ulimit -n 4096', or LimitNOFILE= in its systemd"
@@ -187,7 +187,7 @@ public final class Problems {
         + (pool.equals(PoolFile.UNKNOWN) ? "." : " " + pool + ".");
   }
 
-  /// The pool of the file that a message begins with.
+  /// The pool of the file whose path starts the message.
   private static String poolOf(String message) {
     int end = message.indexOf(": ");
     try {
@@ -197,7 +197,7 @@ public final class Problems {
     }
   }
 
-  /// Without the last sentence, which is the library's own cure: the engine has a better one.
+  /// Drops the last sentence, which is the library's advice; the engine adds its own.
   private static String reason(String message) {
     int end = message.lastIndexOf(". ");
     return end < 0 ? message : message.substring(0, end);

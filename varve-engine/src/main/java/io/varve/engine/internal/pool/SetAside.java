@@ -5,7 +5,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/// The folder of a pool where files go that nobody names. Nothing is deleted from it but by people.
+/// The folder of a pool for files that the metadata does not list. Only an administrator deletes
+/// them.
 public final class SetAside {
   public static final String FOLDER = "set-aside";
 
@@ -15,9 +16,10 @@ public final class SetAside {
     this.site = site;
   }
 
-  /// Moves a file there if nobody uses it, durably, under a name that is free.
+  /// Moves a file there durably, under an unused name. The caller holds an exclusive lock in the
+  /// pool.
   ///
-  /// @throws io.varve.image.ImageInUseException if a program does
+  /// @throws io.varve.image.ImageInUseException if a process has it open
   public void take(Path file) throws IOException {
     Path folder = site.root().resolve(FOLDER);
     Files.createDirectories(folder);

@@ -15,18 +15,17 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps the side files of a pool true to what the verbs do (docs/format/side-file.md). They save
-/// time and nothing else: no method here throws, and a verb that has done its work has done it,
-/// whatever becomes of them. What could not be noted is noticed by the next reader, because a file
-/// is not as its record says.
+/// Keeps the chain indexes of a pool up to date (docs/format/side-file.md). They are only a cache,
+/// so a failed update does not fail the operation: the next reader finds that a layer differs from
+/// its record.
 ///
-/// Everything but [#of] and [#catchUp] is called under the family's exclusive lock.
+/// Methods that write need the family's exclusive lock, except [#catchUp].
 public final class SideMaps {
-  /// Chains of fewer frozen layers are walked: that costs little, and holds QEMU's locks on all.
+  /// Shorter chains are opened layer by layer, which is cheap and takes QEMU's locks on all of
+  /// them.
   public static final int LEAST_DEPTH = 32;
 
-  /// A snapshot does not wait for more of the map than that, some 10 MiB; see
-  /// [FamilyMapWriter#keep].
+  /// The most pages that a snapshot writes, about 10 MiB; see [FamilyMapWriter#keep].
   private static final long MOST_PAGES = 2048;
 
 
@@ -40,18 +39,18 @@ public final class SideMaps {
     return site.root().resolve(PoolSite.INDEX);
   }
 
-  /// The side file of a family; it may be missing.
+  /// The chain index of a family, for reading. It may be missing.
   public static FamilyMap of(PoolSite site, UUID family) {
     return new FamilyMap(folder(site), family, site.folder());
   }
 
-  /// Begins to look whether all files of a chain of frozen layers are there. That is much faster
-  /// than to ask the books for one layer after the other. Null where the chain is not noted.
+  /// Starts checking that all files of a chain of frozen layers exist, which is much faster than
+  /// following the rows. Returns null if the chain is not indexed.
   public static @Nullable ChainLook look(PoolSite site, UUID family, UUID newest) {
     return site.virtual() ? of(site, family).look(newest) : null;
   }
 
-  /// True if all files of a chain of frozen layers are as the side file has them.
+  /// Returns true if all files of a chain of frozen layers match their records in the index.
   public static boolean isUnchanged(PoolSite site, UUID family, UUID newest) {
     return site.virtual() && of(site, family).isUnchanged(newest);
   }
@@ -69,12 +68,12 @@ public final class SideMaps {
     try (FamilyMapWriter writer = FamilyMapWriter.open(map, context::newId)) {
       work.on(writer);
     } catch (IOException | RuntimeException _) {
-      // What is noted is noted in one piece or not at all.
+      // An update is atomic, and readers detect a missing one.
     }
   }
 
-  /// A layer was frozen. Notes it, if what lies beneath is noted; a longer chain that is not is
-  /// left to [#keep]. Several threads of a verb may call this at once.
+  /// Adds a newly frozen layer if its backing chain is indexed; otherwise [#keep] must add the
+  /// chain. Several threads of an operation may call this.
   public void frozen(PoolSite site, UUID family, UUID layer, @Nullable UUID parent) {
     // Disks of one operation may be in one family, whose index has one writer at a time.
  synchronized (Fence.of(site, family)) {
@@ -82,23 +81,23 @@ public final class SideMaps {
     }
   }
 
-  /// Notes a whole chain of frozen layers, whatever it takes.
+  /// Indexes a whole chain of frozen layers, without a limit.
   void keep(PoolSite site, UUID family, UUID newest) {
     write(site, family, writer -> writer.keep(newest, Long.MAX_VALUE));
   }
 
-  /// As [#keep], without the family's lock: takes it, if nobody has it.
+  /// Like [#keep], for a caller without the family's lock. Does nothing if the lock is taken.
   public void catchUp(PoolSite site, UUID family, UUID newest) {
     try (PoolLocks.Held held = context.locks().tryExclusive(site, family)) {
       if (held != null) {
         keep(site, family, newest);
       }
     } catch (IOException _) {
-      // A pool that nobody may write to has none.
+      // A read-only pool gets no index.
     }
   }
 
-  /// Layers were removed, or it is not known what became of them.
+  /// Removes layers that are deleted, or whose state is unknown.
   public void lost(PoolSite site, UUID family, List<UUID> layers) {
     write(
         site,
@@ -111,7 +110,7 @@ public final class SideMaps {
         });
   }
 
-  /// Snapshots do not wait for this: only what makes layers go.
+  /// Compacts or deletes the index. Only operations that remove layers pay for this.
   private static void tidy(FamilyMapWriter writer) throws IOException {
     if (writer.obsolete()) {
       writer.drop();
@@ -120,8 +119,8 @@ public final class SideMaps {
     }
   }
 
-  /// Begins a change of frozen layers that leaves what they hold as it is: looks whether what is
-  /// kept of them is right now. Otherwise the end of the change would hide that it was not.
+  /// Begins a change to frozen layers that keeps their content. Checks their records first, because
+  /// updating them afterwards would hide that they were already stale.
   public Change before(PoolSite site, UUID family, List<UUID> layers) {
     Set<UUID> known = new HashSet<>();
     write(
@@ -137,16 +136,16 @@ public final class SideMaps {
     return new Change(this, site, family, known);
   }
 
-  /// A change of frozen layers.
+  /// A change to frozen layers.
   ///
-  /// @param known those of which what is kept was right when it began
+  /// @param known the layers whose records were valid when it began
   public record Change(SideMaps maps, PoolSite site, UUID family, Set<UUID> known) {
     /// The header or the permissions of a layer were changed.
     public void touched(UUID layer) {
       touched(List.of(layer));
     }
 
-    /// As [#touched(UUID)], for many.
+    /// Like [#touched(UUID)], for several layers.
     public void touched(List<UUID> layers) {
       List<UUID> right = layers.stream().filter(known::contains).toList();
       if (!right.isEmpty()) {
@@ -161,9 +160,9 @@ public final class SideMaps {
       }
     }
 
-    /// Layers were merged into the uppermost of them.
+    /// Layers were merged into the top one.
     ///
-    /// @param below those that are no more, the newest first
+    /// @param below the removed layers, newest first
     public void merged(List<UUID> below, UUID top) {
       maps.write(
           site,
@@ -182,8 +181,8 @@ public final class SideMaps {
     }
   }
 
-  /// Deletes the side files of all other families: a rescan may call a family otherwise than the
-  /// catalog before did. Under the lock of the whole pool.
+  /// Deletes the indexes of all other families, since a rescan may change a family's id. The caller
+  /// holds the pool's lock.
   public static void keepOnly(PoolSite site, Set<UUID> families) {
     if (!site.virtual() || !Files.isDirectory(folder(site))) {
       return;
@@ -195,11 +194,11 @@ public final class SideMaps {
         }
       }
     } catch (IOException _) {
-      // Nobody reads what is left; the doctor finds it.
+      // Nothing reads a leftover, and `doctor` reports it.
     }
   }
 
-  /// True if this is a side file of one of these families.
+  /// Returns true if the file belongs to the index of one of these families.
   public static boolean isOf(Path file, Set<UUID> families) {
     String name = String.valueOf(file.getFileName());
     return families.stream().anyMatch(family -> name.startsWith(family.toString()));

@@ -30,17 +30,17 @@ import java.util.UUID;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// Files in a pool's folder that the catalog has no row of, and the layers that they name as their
-/// base. Another user's catalog made them, or another program, or this catalog was restored from an
-/// older copy. What they read must not be deleted, merged or punched.
+/// Finds the files in a pool that the metadata does not list, and their backing files, which must
+/// not be deleted, merged or punched. Such a file comes from another program, or the metadata was
+/// restored from an older copy.
 ///
-/// A file with a row may stand on another layer than its row has, even on one of another family.
-/// The books may be those of a copy of the pool, and only the headers show that. So the first
-/// question about a frozen layer reads the header of every file.
+/// A listed file may also have another backing file than its row records, even one of another
+/// family, if the metadata is from a copy of the pool. The first query about a frozen layer
+/// therefore reads every header.
 ///
-/// **Threads.** One.
+/// Not thread-safe.
 public final class UnknownReaders {
-  /// As in a path, a `file:` name and a `json:` one.
+  /// Matches within a path, a `file:` name or a `json:` name.
   private static final Pattern LAYER =
       Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}" + Pattern.quote(PoolSite.SUFFIX));
 
@@ -48,10 +48,10 @@ public final class UnknownReaders {
 
   private final PoolSite site;
 
-  /// By the name of the base.
+  /// The readers, by the name of their backing file.
   private final Map<String, Path> readers;
 
-  /// What the unknown files tell of themselves, by their names.
+  /// The identities of the unlisted files, by file name.
   private final Map<String, VarveIdentity> identities = new HashMap<>();
 
   /// Files that differ from their rows.
@@ -67,7 +67,7 @@ public final class UnknownReaders {
     this.readers = readers;
   }
 
-  /// Looks at the folder of a pool. On external storage images stand alone.
+  /// Scans the folder of a virtual pool. Images on external storage have no backing files.
   public static UnknownReaders of(Context context, PoolSite site) throws IOException {
     UnknownReaders found = new UnknownReaders(site, new HashMap<>());
     if (site.virtual() && Files.isDirectory(site.folder())) {
@@ -87,8 +87,8 @@ public final class UnknownReaders {
     return found;
   }
 
-  /// Refuses to change what an image of external storage holds while another one beside it stands
-  /// on it, as `virsh snapshot-create --disk-only` lays it there.
+  /// Refuses to change an image on external storage that backs an overlay next to it, as `virsh
+  /// snapshot-create --disk-only` creates one.
   public static void requireNoneOn(Context context, PoolSite site, LayerRow image)
       throws IOException {
     Path file = site.file(image);
@@ -142,7 +142,7 @@ public final class UnknownReaders {
     }
   }
 
-  /// Compares all headers with their rows now, so that no later question reads a file.
+  /// Compares all headers with their rows now, so that later queries read no file.
   public UnknownReaders compared() {
     if (!compared) {
       compared = true;
@@ -151,8 +151,8 @@ public final class UnknownReaders {
     return this;
   }
 
-  /// Notes a file that stands on another layer than its row has. A file with an [OtherState] counts
-  /// as its own reader.
+  /// Records a file whose backing file differs from its row. A file with an [OtherState] counts as
+  /// its own reader.
   private void noteOther(Path file, LayerRow row) {
     try {
       VarveIdentity header = identity(file).orElse(null);
@@ -169,11 +169,11 @@ public final class UnknownReaders {
         others.add(file);
       }
     } catch (IOException _) {
-      // It is damaged: then nothing is read through it.
+      // Nothing can be read through a damaged file.
     }
   }
 
-  /// Takes half the time of opening the layer, where the header is as short as Varve writes it.
+  /// Twice as fast as opening the layer, if the header is as short as Varve writes it.
   private static Optional<VarveIdentity> identity(Path file) throws IOException {
     ByteBuffer start = ByteBuffer.allocate(USUAL_HEADER);
     try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE)) {
@@ -183,12 +183,13 @@ public final class UnknownReaders {
     return header == null ? LayerFiles.identity(file) : header.identity();
   }
 
-  /// True if an unknown file is this snapshot.
+  /// Returns true if an unlisted file is this snapshot.
   public boolean hasSnapshot(UUID snapshot) {
     return identities.values().stream().anyMatch(own -> snapshot.equals(own.snapshotId()));
   }
 
-  /// True if an unknown file beside these layers stands on one of them, or is of one of the disks.
+  /// Returns true if an unlisted file other than these layers is backed by one of them, or belongs
+  /// to one of the disks.
   public boolean goOnFrom(Collection<UUID> layers, Collection<UUID> disks) {
     Set<String> own = new HashSet<>();
     for (UUID layer : layers) {
@@ -203,17 +204,17 @@ public final class UnknownReaders {
                 || (other.parentId() != null && layers.contains(other.parentId())));
   }
 
-  /// True if an unknown file reads this layer.
+  /// Returns true if an unlisted file reads this layer.
   public boolean read(UUID layer) {
     LayerRow row = known.get(layer);
-    // Books that have a layer as active are older than every layer on it, and have no row of one.
+    // Metadata that lists a layer as active predates all its overlays, so none of them has a row.
     if (row == null || row.role() != NodeRole.ACTIVE) {
       compared();
     }
     return readers.containsKey(PoolSite.fileName(layer));
   }
 
-  /// Refuses to go on if an unknown file reads one of these layers.
+  /// Fails if an unlisted file reads one of these layers.
   public void requireNone(Collection<LayerRow> layers) {
     for (LayerRow layer : layers) {
       if (read(layer.id())) {
@@ -222,7 +223,7 @@ public final class UnknownReaders {
     }
   }
 
-  /// Why this layer has to stay.
+  /// The reason why this layer must be kept.
   public String why(UUID layer) {
     String name = PoolSite.fileName(layer);
     Path file = site.file(name);
@@ -242,7 +243,7 @@ public final class UnknownReaders {
             + ShellWord.of(reader);
   }
 
-  /// The layers of these that no unknown file reads.
+  /// Those of the layers that no unlisted file reads.
   public List<LayerRow> without(List<LayerRow> layers) {
     return layers.stream().filter(layer -> !read(layer.id())).toList();
   }

@@ -5,19 +5,19 @@ import io.varve.engine.EngineConfig;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 
-/// Waiting in the thread of a caller, which may be interrupted.
+/// Interruptible waiting in the caller's thread.
 public final class Waits {
   private Waits() {}
 
-  /// Lets time pass between two attempts at something that others hold.
+  /// Pauses between two attempts to take a lock.
   ///
-  /// @throws CancellationException as [#requireWanted]
+  /// @throws CancellationException if the thread was interrupted
   public static void pause(EngineConfig config, Duration time) {
     config.pause().pause(time);
     requireWanted();
   }
 
-  /// Ends a wait, or a job between two steps, whose thread was interrupted. The thread stays so.
+  /// Cancels a wait or a job if its thread was interrupted. The interrupt flag stays set.
   public static void requireWanted() {
     if (Thread.currentThread().isInterrupted()) {
       throw new CancellationException("the thread was interrupted");

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The files of a pool, its locks, and what every part of the engine shares.
+/// The files, locks and fencing of a pool, and the context that all parts of the engine share.
 package io.varve.engine.internal.pool;
