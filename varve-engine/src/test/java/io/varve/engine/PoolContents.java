@@ -1,30 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import java.io.UncheckedIOException;
-import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.catalog.IntentRow;
-import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
-import java.util.function.BiFunction;
-import java.util.UUID;
-import java.nio.ByteBuffer;
-import java.util.Objects;
-import java.util.List;
-import static io.varve.engine.TestBed.at;
-
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.HoldView;
-import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
@@ -62,7 +57,8 @@ final class PoolContents {
 
   private <T> Stream<T> ofAllPools(BiFunction<CatalogTx, UUID, List<T>> rows) {
     return context
-        .read(tx -> tx.pools().stream().flatMap(pool -> rows.apply(tx, pool.id()).stream()).toList())
+        .read(
+            tx -> tx.pools().stream().flatMap(pool -> rows.apply(tx, pool.id()).stream()).toList())
         .stream();
   }
 
@@ -88,18 +84,28 @@ final class PoolContents {
     Map<String, String> files = new TreeMap<>();
     try (Stream<Path> all = Files.walk(root)) {
       for (Path file : all.filter(each -> !each.startsWith(root.resolve("home"))).toList()) {
-        if (Files.isDirectory(file) && root.relativize(file).getNameCount() <= 2) { continue; }
- String mode = PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
+        if (Files.isDirectory(file) && root.relativize(file).getNameCount() <= 2) {
+          continue;
+        }
+        String mode = PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
         String bytes = Files.isDirectory(file) ? "" : checksum(Files.readAllBytes(file));
-        files.put(root.relativize(file).toString(), mode + " " + bytes); } } catch (IOException e) { throw new UncheckedIOException(e); } return files;
+        files.put(root.relativize(file).toString(), mode + " " + bytes);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return files;
   }
 
   /// The names that only one of the two has, or with different values.
   static List<String> differences(Map<String, ?> one, Map<String, ?> other) {
- return Stream.concat(one.keySet().stream(), other.keySet().stream()).distinct().filter(name -> !Objects.equals(one.get(name), other.get(name))).toList();
- }
+    return Stream.concat(one.keySet().stream(), other.keySet().stream())
+        .distinct()
+        .filter(name -> !Objects.equals(one.get(name), other.get(name)))
+        .toList();
+  }
 
- private static String checksum(byte[] bytes) {
+  private static String checksum(byte[] bytes) {
     CRC32C crc = new CRC32C();
     crc.update(bytes);
     return bytes.length + " bytes, CRC " + Long.toHexString(crc.getValue());

@@ -54,8 +54,8 @@ final class StaleWriterScenarios {
   private final Varve varve;
   private final Path root;
   private @Nullable FakeVm vm;
- private SnapshotKindChoice kind = SnapshotKindChoice.AUTO;
- private boolean damaged;
+  private SnapshotKindChoice kind = SnapshotKindChoice.AUTO;
+  private boolean damaged;
 
   StaleWriterScenarios(TestBed bed, Path root) {
     this.bed = bed;
@@ -240,7 +240,8 @@ final class StaleWriterScenarios {
         all,
         "doctor",
         p -> {
-          Path layer = p.chain().file("a"); p.damaged = true;
+          Path layer = p.chain().file("a");
+          p.damaged = true;
           Files.move(layer, layer.resolveSibling("misnamed.qcow2"));
           Files.writeString(layer.resolveSibling("left.qcow2.new"), "");
           return v -> v.upkeep().doctor(POOL, new DoctorSpec(true, false));
@@ -248,10 +249,14 @@ final class StaleWriterScenarios {
   }
 
   /// The kind of snapshot that the pool permits.
-  SnapshotKindChoice kind() { return kind; }
+  SnapshotKindChoice kind() {
+    return kind;
+  }
 
   /// True if the pool needs `doctor --fix`.
-  boolean isDamaged() { return damaged; }
+  boolean isDamaged() {
+    return damaged;
+  }
 
   /// A VM cannot go on once its host has lost its image locks.
   void stopVm() throws IOException {
@@ -344,7 +349,8 @@ final class StaleWriterScenarios {
   /// Only a virtual pool without a quorum takes compute snapshots.
   private StaleWriterScenarios twoHosts() {
     varve.pools().addHost(POOL, "one");
-    varve.pools().addHost(POOL, "two"); kind = SnapshotKindChoice.COMPUTE;
+    varve.pools().addHost(POOL, "two");
+    kind = SnapshotKindChoice.COMPUTE;
     disk("a").varve.snapshots().create(at("a"), "s", SnapshotKindChoice.COMPUTE);
     return write("a", 1, 1, 2);
   }

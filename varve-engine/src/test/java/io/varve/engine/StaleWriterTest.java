@@ -1,45 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import java.util.stream.IntStream;
-import java.util.ArrayList;
-import static io.varve.engine.TestBed.POOL;
-import java.util.Arrays;
-import java.util.TreeMap;
-import java.util.List;
-import java.nio.ByteBuffer;
-import java.util.concurrent.TimeUnit;
 import static io.varve.engine.StaleWriterScenarios.BLOCK;
 import static io.varve.engine.StaleWriterScenarios.DISK;
+import static io.varve.engine.TestBed.POOL;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.StaleWriterScenarios.Scenario;
-import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.model.DiskSpec;
-import io.varve.engine.model.DiskView;
-import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
-import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotKind;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotView;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DynamicTest;
@@ -63,7 +55,8 @@ class StaleWriterTest {
   @TestFactory
   Stream<DynamicTest> aProcessThatLostItsLocksChangesNothing() {
     return Stream.concat(
-        StaleWriterScenarios.all().stream().filter(each -> each.name().matches(System.getProperty("only", ".*")))
+        StaleWriterScenarios.all().stream()
+            .filter(each -> each.name().matches(System.getProperty("only", ".*")))
             .map(each -> DynamicTest.dynamicTest(each.name(), () -> suspendEverywhere(each))),
         Stream.of(DynamicTest.dynamicTest("all operations and jobs", this::assertAllCovered)));
   }
@@ -80,7 +73,9 @@ class StaleWriterTest {
     Map<String, ByteBuffer> before = new Trial(scenario, -1).skip();
     Trial undisturbed = new Trial(scenario, -1);
     Map<String, ByteBuffer> after = undisturbed.runUndisturbed();
-    List<Integer> positions = select(undisturbed.trace); assertThat(positions).isNotEmpty(); for (int position : positions) {
+    List<Integer> positions = select(undisturbed.trace);
+    assertThat(positions).isNotEmpty();
+    for (int position : positions) {
       Trial trial = new Trial(scenario, position);
       try {
         trial.run();
@@ -91,7 +86,8 @@ class StaleWriterTest {
             e);
       }
     }
-    System.out.println("POS " + scenario + " " + positions.size()); }
+    System.out.println("POS " + scenario + " " + positions.size());
+  }
 
   /// A position of an undisturbed run, with the files as they are there.
   private record Position(int step, Map<String, String> files) {}
@@ -99,17 +95,25 @@ class StaleWriterTest {
   /// If no file changes between two positions, the first adds little: the operation fails at the
   /// second. So a short run takes the last position of each step and before each change.
   private static List<Integer> select(List<Position> trace) {
- boolean all = Integer.getInteger("varve.iterations") != null;
- return IntStream.range(0, trace.size()).filter(i -> all || i + 1 == trace.size() || !trace.get(i).equals(trace.get(i + 1))).boxed().toList();
- }
+    boolean all = Integer.getInteger("varve.iterations") != null;
+    return IntStream.range(0, trace.size())
+        .filter(i -> all || i + 1 == trace.size() || !trace.get(i).equals(trace.get(i + 1)))
+        .boxed()
+        .toList();
+  }
 
   /// Each disk and snapshot is as it was before the operation or after it.
   private static void assertNothingLost(
-      Map<String, ByteBuffer> before, Map<String, ByteBuffer> recovered, Map<String, ByteBuffer> after) {
+      Map<String, ByteBuffer> before,
+      Map<String, ByteBuffer> recovered,
+      Map<String, ByteBuffer> after) {
     assertThat(recovered.keySet())
         .containsAll(before.keySet().stream().filter(after::containsKey).toList());
     assertThat(recovered).hasSizeGreaterThanOrEqualTo(Math.min(before.size(), after.size()));
-    assertThat(PoolContents.differences(before, recovered)).as("neither as before nor as after").noneMatch(name -> recovered.containsKey(name) && !recovered.get(name).equals(after.get(name)));
+    assertThat(PoolContents.differences(before, recovered))
+        .as("neither as before nor as after")
+        .noneMatch(
+            name -> recovered.containsKey(name) && !recovered.get(name).equals(after.get(name)));
   }
 
   /// One run of a scenario, suspended at one position.
@@ -118,14 +122,14 @@ class StaleWriterTest {
     private final TestBed bed = new TestBed(root).withPool();
     private final StaleWriterScenarios pool = new StaleWriterScenarios(bed, root);
     private final PoolContents contents = new PoolContents(bed);
- private final Consumer<Varve> operation;
+    private final Consumer<Varve> operation;
     private final Thread caller = Thread.currentThread();
     private final int suspendAt;
 
     private final List<Position> trace = new ArrayList<>();
- private int positions;
- private int steps;
- private boolean lostPoolLock;
+    private int positions;
+    private int steps;
+    private boolean lostPoolLock;
     private String step = "start";
     private String where = "not reached";
     private @Nullable Throwable successorFailure;
@@ -142,14 +146,18 @@ class StaleWriterTest {
     @Override
     public synchronized void before(String verb, String name) {
       step = verb + ":" + name;
- steps++;
- // The confirmation that precedes this call belongs to the new step.
- if (!trace.isEmpty()) { trace.add(new Position(steps, trace.removeLast().files())); }
+      steps++;
+      // The confirmation that precedes this call belongs to the new step.
+      if (!trace.isEmpty()) {
+        trace.add(new Position(steps, trace.removeLast().files()));
+      }
     }
 
     @Override
     public void progress(String phase, long done, long total) {
-      if (positions == suspendAt && done > 0) { suspendedCopies.add(phase); }
+      if (positions == suspendAt && done > 0) {
+        suspendedCopies.add(phase);
+      }
       unchecked("progress of " + phase);
     }
 
@@ -159,14 +167,19 @@ class StaleWriterTest {
     @Override
     public synchronized void unchecked(String position) {
       if (Thread.holdsLock(bed.config.catalog())) {
- // The catalog's lock is local to the host, and never passes on.
- return; }
- if (suspendAt < 0) { awaitOtherThreads(); trace.add(new Position(steps, PoolContents.ofFiles(root))); } else if (positions++ == suspendAt) {
+        // The catalog's lock is local to the host, and never passes on.
+        return;
+      }
+      if (suspendAt < 0) {
+        awaitOtherThreads();
+        trace.add(new Position(steps, PoolContents.ofFiles(root)));
+      } else if (positions++ == suspendAt) {
         where = position + " after " + step;
         awaitOtherThreads();
         successorFailure =
             CompletableFuture.runAsync(this::takeOver, task -> new Thread(task).start())
-                .orTimeout(1, TimeUnit.MINUTES).handle((_, failure) -> failure)
+                .orTimeout(1, TimeUnit.MINUTES)
+                .handle((_, failure) -> failure)
                 .join();
       }
     }
@@ -193,7 +206,11 @@ class StaleWriterTest {
     }
 
     Map<String, ByteBuffer> runUndisturbed() throws IOException {
-      VarveException failure = operate(); if (failure != null) { throw failure; } return skip();
+      VarveException failure = operate();
+      if (failure != null) {
+        throw failure;
+      }
+      return skip();
     }
 
     /// Returns the contents without running the operation.
@@ -206,17 +223,23 @@ class StaleWriterTest {
 
     void run() throws IOException {
       try (Trial _ = this) {
-        VarveException failure = operate(); pool.stopVm(); if (successorFailure != null) {
+        VarveException failure = operate();
+        pool.stopVm();
+        if (successorFailure != null) {
           throw new AssertionError("the successor failed: " + successorFailure, successorFailure);
         }
         assertThat(files).as("suspended").isNotEmpty();
-        assertThat(PoolContents.differences(files, PoolContents.ofFiles(root))).as("files that it changed, other than by removing its own work folder").allMatch(name -> name.startsWith("pool/work/") && Files.notExists(root.resolve(name)));
+        assertThat(PoolContents.differences(files, PoolContents.ofFiles(root)))
+            .as("files that it changed, other than by removing its own work folder")
+            .allMatch(name -> name.startsWith("pool/work/") && Files.notExists(root.resolve(name)));
         if (failure != null && lostPoolLock && failure.code() != ProblemCode.LOCK_LOST) {
           throw new AssertionError("unclear error: " + failure, failure);
         }
         assertThat(bed.runJobs()).allMatch(job -> job.state() == JobState.DONE);
         assertHealthy();
-        assertThat(PoolContents.differences(acknowledged, contents.ofDisks())).as("acknowledged data that changed").isEmpty();
+        assertThat(PoolContents.differences(acknowledged, contents.ofDisks()))
+            .as("acknowledged data that changed")
+            .isEmpty();
       }
     }
 
@@ -276,7 +299,8 @@ class StaleWriterTest {
 
     private void assertHealthy() {
       for (String name : contents.pools()) {
-        assertThat(bed.varve.upkeep().doctor(name, new DoctorSpec(false, true)).ailments()).isEmpty();
+        assertThat(bed.varve.upkeep().doctor(name, new DoctorSpec(false, true)).ailments())
+            .isEmpty();
       }
     }
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import io.varve.image.storage.LockMode;
-import io.varve.image.storage.FileAccess;
-import io.varve.image.storage.FileStorage;
 import static io.varve.engine.TestBed.BLOCK;
 import static io.varve.engine.TestBed.MIB;
 import static io.varve.engine.TestBed.POOL;
@@ -22,6 +19,9 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.TimeSpan;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,21 +91,23 @@ final class UndeleteTest {
 
   @Test
   void aRevertIsRefusedWhileItCannotTellWhetherThereIsAnythingToKeep() throws IOException {
- snapshot("s4");
- Path changes = snapshots().show(at("d@s4")).file();
- snapshots().delete(at("d@s4"));
- bed.varve.pools().setUndelete(POOL, DAY);
+    snapshot("s4");
+    Path changes = snapshots().show(at("d@s4")).file();
+    snapshots().delete(at("d@s4"));
+    bed.varve.pools().setUndelete(POOL, DAY);
 
- try (FileStorage _ = FileStorage.open(changes, FileAccess.READ_WRITE, LockMode.KEY_CHANGER)) {
- assertThatThrownBy(() -> snapshots().revert(at("d@s1"), null)).isInstanceOf(BusyException.class);
- }
- assertThat(bed.read("d", 0)).isEqualTo(4);
+    try (FileStorage _ = FileStorage.open(changes, FileAccess.READ_WRITE, LockMode.KEY_CHANGER)) {
+      assertThatThrownBy(() -> snapshots().revert(at("d@s1"), null))
+          .isInstanceOf(BusyException.class);
+    }
+    assertThat(bed.read("d", 0)).isEqualTo(4);
 
- snapshots().revert(at("d@s1"), null);
- assertThat(deleted(bed)).containsExactly("before-revert-1");
- }
+    snapshots().revert(at("d@s1"), null);
+    assertThat(deleted(bed)).containsExactly("before-revert-1");
+  }
 
- @Test void aClockThatWasAheadForADayFreesNothing() {
+  @Test
+  void aClockThatWasAheadForADayFreesNothing() {
     snapshots().delete(List.of(at("d@s2")), DAY);
     bed.passes(Duration.ofDays(700));
     assertThat(bed.varve.pools().collect(POOL).notes()).anyMatch(note -> note.contains("--now"));

@@ -120,11 +120,12 @@ class WorkFolderTest {
       bed.withDisk("a", 8 * MIB).write("a", 0, 1, 8 * MIB);
       Path folders = Files.createDirectory(xfs.root().resolve("folders"));
       xfs.fill();
-      assertThatThrownBy(() -> {
-            for (int i = 0; i < 100_000; i++) {
-              Files.createDirectory(folders.resolve("f" + i));
-            }
-          })
+      assertThatThrownBy(
+              () -> {
+                for (int i = 0; i < 100_000; i++) {
+                  Files.createDirectory(folders.resolve("f" + i));
+                }
+              })
           .isInstanceOf(FileSystemException.class);
 
       assertThat(bed.varve.disks().delete(at("a"), true).freedBytes()).isGreaterThan(8L * MIB);
@@ -173,7 +174,8 @@ class WorkFolderTest {
   @Test
   void aRescanWithoutAJournalRemovesTheSecondNameOfAMergedLayer() throws IOException {
     try (TestBed bed = mergedWithTwoNames()) {
-      bed.changeRows(tx -> tx.intents(tx.pools().getFirst().id()).forEach(row -> tx.deleteIntent(row.id())));
+      bed.changeRows(
+          tx -> tx.intents(tx.pools().getFirst().id()).forEach(row -> tx.deleteIntent(row.id())));
       assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
       assertMerged(bed);
     }

@@ -23,8 +23,7 @@ class FencingRulesTest {
           .importPackages("io.varve.engine");
 
   /// These change only files in the home, in the server's directory, or at paths that a user gave.
-  private static final Set<String> OUTSIDE_POOLS =
-      Set.of("AtomicFile");
+  private static final Set<String> OUTSIDE_POOLS = Set.of("AtomicFile");
 
   @Test
   void onlyTheFenceRenamesLinksOrDeletes() {

@@ -5,7 +5,7 @@ import io.varve.engine.internal.adopt.AdoptDisks;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.JournaledVerb;
+import io.varve.engine.internal.journal.JournaledOperation;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
@@ -206,7 +206,7 @@ public record Parts(
     journal.register(remove);
     journal.register(commit);
     journal.register(retire);
-    for (JournaledVerb verb :
+    for (JournaledOperation verb :
         List.of(takeSnapshot, takeSnapshot.together(), revert, revert.together())) {
       journal.register(new FollowedVerb(verb, context, definitions));
     }

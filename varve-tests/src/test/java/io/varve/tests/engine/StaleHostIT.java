@@ -52,7 +52,8 @@ class StaleHostIT {
 
       assertThat(output.lines().toList())
           .as(Files.readString(errors))
-          .isEqualTo(Arrays.stream(StaleHost.Case.values()).map(each -> each + " LOCK_LOST").toList());
+          .isEqualTo(
+              Arrays.stream(StaleHost.Case.values()).map(each -> each + " LOCK_LOST").toList());
       hosts.run(3, program("verify")).ok();
       String check = "for f in \"$0\"/*/layers/*; do qemu-img check -q \"$f\" || exit; done";
       hosts.run(3, "sh", "-c", check, ThreeHosts.MOUNT.toString()).ok();

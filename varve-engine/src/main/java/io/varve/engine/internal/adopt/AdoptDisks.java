@@ -3,7 +3,7 @@ package io.varve.engine.internal.adopt;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// in between. Copies are deleted on the way back; moved files get back their names, headers and
 /// modes. In between a chain cannot be opened by either name: it fails, and never reads wrong.
 /// Where the disks have changed since the verb's end, recovery leaves them as they are.
-public final class AdoptDisks extends ListedVerb<AdoptPlan> {
+public final class AdoptDisks extends StepListOperation<AdoptPlan> {
   public AdoptDisks(Context context, Journal journal) {
     super("disk-adopt", AdoptPlan.class, context, journal);
   }
@@ -83,11 +83,11 @@ public final class AdoptDisks extends ListedVerb<AdoptPlan> {
   protected void list(Steps steps, AdoptPlan plan) {
     PoolSite site = steps.site();
     for (AdoptedFile file : plan.files()) {
-      steps.undone("back", () -> back(steps.fence(), plan, file));
+      steps.onRollback("back", () -> back(steps.fence(), plan, file));
     }
     List<FileStorage> held = new ArrayList<>();
     steps
-        .decided(() -> steps.crashed() && !isUsed(site, plan) && canGoOn(site, plan))
+        .commitPoint(() -> steps.crashed() && !isUsed(site, plan) && canGoOn(site, plan))
         .unlessTaken()
         .unlessUsed(() -> steps.crashed() && isUsed(site, plan))
         .step(

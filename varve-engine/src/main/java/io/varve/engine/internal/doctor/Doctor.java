@@ -5,15 +5,15 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.model.CompactionPlan.DeepDisk;
 import io.varve.engine.model.Count;
@@ -44,7 +44,7 @@ public final class Doctor {
           StateFolder.NAME,
           PoolSite.INDEX,
           PoolSite.WORK,
-          NewNames.FOLDER,
+          RenameMarkers.FOLDER,
           PoolSite.RECEIVING,
           SetAside.FOLDER);
 
@@ -203,7 +203,7 @@ public final class Doctor {
     }
     for (Path file : LayerFiles.list(folder)) {
       String name = String.valueOf(file.getFileName());
-      boolean ours = SideMaps.isOf(file, families);
+      boolean ours = ChainIndexes.isOf(file, families);
       if (!ours || name.endsWith(PoolSite.UNFINISHED)) {
         found.mend(
             Kind.STALE_INDEX,

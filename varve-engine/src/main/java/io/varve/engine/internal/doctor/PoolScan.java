@@ -5,8 +5,8 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.model.RescanReport.Finding;
 import io.varve.image.BackingReference;
@@ -37,7 +37,7 @@ final class PoolScan {
 
   private PoolScan(PoolSite site) throws IOException {
     this.site = site;
-    this.newNames = NewNames.all(site);
+    this.newNames = RenameMarkers.all(site);
   }
 
   /// @param known images of external storage that are registered; they may lie anywhere

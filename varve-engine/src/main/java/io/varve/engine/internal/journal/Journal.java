@@ -10,7 +10,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.OwnIntents;
+import io.varve.engine.internal.pool.LocalIntents;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -29,15 +29,15 @@ import org.jspecify.annotations.Nullable;
 /// Records the intents of running operations, and recovers the interrupted ones.
 public final class Journal {
   private final Context context;
-  private final Map<String, JournaledVerb> verbs = new HashMap<>();
-  private final OwnIntents own;
+  private final Map<String, JournaledOperation> verbs = new HashMap<>();
+  private final LocalIntents own;
 
   public Journal(Context context) {
     this.context = context;
-    this.own = new OwnIntents(context.config().home());
+    this.own = new LocalIntents(context.config().home());
   }
 
-  public void register(JournaledVerb verb) {
+  public void register(JournaledOperation verb) {
     verbs.put(verb.name(), verb);
   }
 
@@ -46,7 +46,7 @@ public final class Journal {
     return Set.copyOf(verbs.keySet());
   }
 
-  private void note(Part part, JournaledVerb verb, IntentRow row) throws IOException {
+  private void note(Part part, JournaledOperation verb, IntentRow row) throws IOException {
     if (part.site().virtual() && verb.reachesOut()) {
       own.note(row.id(), row.args());
     } else if (part.site().virtual() && part.args().textOrNull("vm") != null) {
@@ -60,8 +60,8 @@ public final class Journal {
   }
 
   /// Takes the arguments that refer to files or VMs outside the pool from the home; see
-  /// [OwnIntents].
-  private Intent trusted(PoolSite site, JournaledVerb verb, IntentRow row) throws IOException {
+  /// [LocalIntents].
+  private Intent trusted(PoolSite site, JournaledOperation verb, IntentRow row) throws IOException {
     if (!site.virtual()) {
       return Intent.of(row);
     }
@@ -98,7 +98,7 @@ public final class Journal {
   ///
   /// After a failure the operation is completed or rolled back at once. If that fails too, or a
   /// lock was lost, the intents stay for the next operation on each disk.
-  <T> T run(JournaledVerb verb, List<Part> parts, Work<T> work) throws IOException {
+  <T> T run(JournaledOperation verb, List<Part> parts, Work<T> work) throws IOException {
     List<IntentRow> rows = new ArrayList<>();
     for (Part part : parts) {
       rows.add(row(verb, part));
@@ -129,7 +129,7 @@ public final class Journal {
     }
   }
 
-  private IntentRow row(JournaledVerb verb, Part part) throws IOException {
+  private IntentRow row(JournaledOperation verb, Part part) throws IOException {
     IntentRow row =
         new IntentRow(
             context.newId(),
@@ -142,7 +142,8 @@ public final class Journal {
     return row;
   }
 
-  private void recoverAfter(Exception failure, JournaledVerb verb, PoolSite site, IntentRow row) {
+  private void recoverAfter(
+      Exception failure, JournaledOperation verb, PoolSite site, IntentRow row) {
     try {
       IntentRow left = left(row);
       if (left != null) {
@@ -180,7 +181,7 @@ public final class Journal {
   }
 
   /// Stores an intent for the next operation that names its disk or its VM.
-  void leave(JournaledVerb verb, Part part) throws IOException {
+  void leave(JournaledOperation verb, Part part) throws IOException {
     IntentRow row = row(verb, part);
     context.write(tx -> tx.insert(row));
   }
@@ -277,7 +278,7 @@ public final class Journal {
   }
 
   private boolean makesFamily(IntentRow row) {
-    JournaledVerb verb = verbs.get(row.verb());
+    JournaledOperation verb = verbs.get(row.verb());
     return verb != null && verb.makesFamily();
   }
 
@@ -288,7 +289,7 @@ public final class Journal {
     if (row == null) {
       return;
     }
-    JournaledVerb verb = verbs.get(row.verb());
+    JournaledOperation verb = verbs.get(row.verb());
     if (verb == null) {
       throw new StoreException(
           ProblemCode.CATALOG,

@@ -6,13 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.threads.Together;
@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
 /// The steps of an operation, in the order in which they reach the disk. Each is idempotent, and
 /// durable before the next one begins.
 ///
-/// An operation runs all of them. Recovery evaluates one condition ([#decided]), and then either
-/// runs the remaining steps or the rollback actions in reverse order.
+/// An operation runs all of them. Recovery evaluates one condition ([#commitPoint]), and then
+/// either runs the remaining steps or the rollback actions in reverse order.
 ///
 /// An operation on several disks has one list per disk. The lists advance together, and commit in
 /// one transaction.
@@ -47,8 +47,8 @@ public final class Steps {
 
   /// A condition that inspects files and changes nothing.
   @FunctionalInterface
-  public interface Question {
-    boolean isSo() throws IOException;
+  public interface Condition {
+    boolean holds() throws IOException;
   }
 
   /// Inspects files, and returns the change to make in the metadata.
@@ -67,7 +67,7 @@ public final class Steps {
   private final Intent intent;
   private final boolean recovering;
   private final boolean crashed;
-  private final Proof proof;
+  private final DeletePrecondition proof;
   private final List<Step> forward = new ArrayList<>();
   private final List<Step> back = new ArrayList<>();
   private final List<Closeable> open = new ArrayList<>();
@@ -76,8 +76,8 @@ public final class Steps {
   private @Nullable Look last;
   private Work settled = () -> {};
   private Runnable failed = () -> {};
-  private Question decided = () -> true;
-  private Question used = () -> false;
+  private Condition decided = () -> true;
+  private Condition used = () -> false;
   private boolean mayClash;
   private int inUse;
   private long freed;
@@ -95,7 +95,7 @@ public final class Steps {
     this.intent = intent;
     this.recovering = recovering;
     this.crashed = crashed;
-    this.proof = new Proof(context, site, recovering);
+    this.proof = new DeletePrecondition(context, site, recovering);
   }
 
   /// An empty list for the operation's first run.
@@ -128,8 +128,8 @@ public final class Steps {
   }
 
   /// The intents of all disks of the operation.
-  public Group group() {
-    return new Group(context, intent);
+  public IntentGroup group() {
+    return new IntentGroup(context, intent);
   }
 
   /// True during recovery.
@@ -146,7 +146,7 @@ public final class Steps {
     return site.file(PoolSite.fileName(layer));
   }
 
-  /// The number of layers that [#relabelFree] skipped.
+  /// The number of layers that [#relabelUnlessOpen] skipped.
   public int inUse() {
     return inUse;
   }
@@ -157,7 +157,7 @@ public final class Steps {
   }
 
   /// Sets the first action of recovery, such as repairing an image or waiting for a VM.
-  public Steps settled(Work work) {
+  public Steps beforeRecovery(Work work) {
     settled = work;
     return this;
   }
@@ -181,7 +181,7 @@ public final class Steps {
 
   /// Marks the commit point. Recovery resumes with the next step if the condition holds, and rolls
   /// back otherwise. Without a commit point it resumes with the first step.
-  public Steps decided(Question question) {
+  public Steps commitPoint(Condition question) {
     decidedAt = forward.size();
     decided = question;
     return this;
@@ -200,20 +200,20 @@ public final class Steps {
 
   /// Adds a step that runs concurrently for all disks. It must not use the metadata, and must lock
   /// any file that disks share.
-  public Steps stepApart(@Nullable String name, Work work) {
+  public Steps parallelStep(@Nullable String name, Work work) {
     forward.add(new Step(name, work, true));
     return this;
   }
 
   /// Adds a rollback action. They run in reverse order.
-  public Steps undone(@Nullable String name, Work work) {
+  public Steps onRollback(@Nullable String name, Work work) {
     back.addFirst(new Step(name, work, false));
     return this;
   }
 
   /// Skips the rollback if the condition holds, because what the operation created has been used.
   /// The operation had then finished, and the metadata log was restored from an older copy.
-  public Steps unlessUsed(Question question) {
+  public Steps unlessUsed(Condition question) {
     used = question;
     return this;
   }
@@ -235,7 +235,7 @@ public final class Steps {
   }
 
   /// Like [#relabel], but skips layers that another process has open.
-  public Steps relabelFree(
+  public Steps relabelUnlessOpen(
       String name,
       List<UUID> layers,
       UnaryOperator<VarveIdentity> change,
@@ -249,10 +249,11 @@ public final class Steps {
       UnaryOperator<VarveIdentity> change,
       UnaryOperator<VarveIdentity> undo,
       boolean mayBeInUse) {
-    Relabel relabel = new Relabel(new SideMaps(context), site, family(), layers, mayBeInUse);
-    step(null, relabel::begin).undone(null, relabel::end);
+    HeaderUpdate relabel =
+        new HeaderUpdate(new ChainIndexes(context), site, family(), layers, mayBeInUse);
+    step(null, relabel::begin).onRollback(null, relabel::end);
     for (UUID layer : layers) {
-      step(name, () -> relabel.to(layer, change)).undone(name, () -> relabel.back(layer, undo));
+      step(name, () -> relabel.to(layer, change)).onRollback(name, () -> relabel.back(layer, undo));
     }
     return step(
             null,
@@ -260,31 +261,31 @@ public final class Steps {
               relabel.end();
               inUse += relabel.inUse();
             })
-        .undone(null, relabel::begin);
+        .onRollback(null, relabel::begin);
   }
 
   /// Returns true if the layer's file exists and has its identity.
-  public boolean isThere(UUID layer) throws IOException {
-    return Proof.isLayer(file(layer), layer);
+  public boolean exists(UUID layer) throws IOException {
+    return DeletePrecondition.isLayer(file(layer), layer);
   }
 
   /// Returns true if the layer's header already has this update.
-  public boolean says(UUID layer, UnaryOperator<VarveIdentity> change) throws IOException {
-    return isThere(layer)
+  public boolean hasIdentity(UUID layer, UnaryOperator<VarveIdentity> change) throws IOException {
+    return exists(layer)
         && LayerFiles.identity(file(layer))
             .filter(own -> own.equals(change.apply(own)))
             .isPresent();
   }
 
-  /// Deletes a layer's file if it is still the intended one ([Proof]). If a process has it open,
-  /// which may be the disk's VM, the operation fails and its intent stays.
+  /// Deletes a layer's file if it is still the intended one ([DeletePrecondition]). If a process
+  /// has it open, which may be the disk's VM, the operation fails and its intent stays.
   ///
   /// @param active whether it was a disk's active layer
   public Steps unlink(String name, Path file, UUID layer, boolean active) {
     return step(
         name,
         () -> {
-          if (proof.mayGo(file, layer, active)) {
+          if (proof.mayDelete(file, layer, active)) {
             freed += LayerFiles.delete(fence(), file);
           }
         });
@@ -297,7 +298,7 @@ public final class Steps {
       step(
           name,
           () -> {
-            if (mayGo(layer, false)) {
+            if (mayDelete(layer, false)) {
               fence().delete(file(layer));
             }
           });
@@ -307,8 +308,8 @@ public final class Steps {
 
   /// Returns true if [#unlink] would delete the file, and no process has written to it after a
   /// crash.
-  public boolean mayGo(UUID layer, boolean active) throws IOException {
-    return proof.mayGo(file(layer), layer, active) && !(recovering && isUsed(layer));
+  public boolean mayDelete(UUID layer, boolean active) throws IOException {
+    return proof.mayDelete(file(layer), layer, active) && !(recovering && isUsed(layer));
   }
 
   /// Returns true if an unlisted file reads the layer, or a process writes to it.
@@ -329,13 +330,14 @@ public final class Steps {
   }
 
   private void replace(Path from, Path to, UUID layer) throws IOException {
-    if (Proof.isLayer(to, layer) && LayerFiles.identity(to).equals(LayerFiles.identity(from))) {
+    if (DeletePrecondition.isLayer(to, layer)
+        && LayerFiles.identity(to).equals(LayerFiles.identity(from))) {
       // An interrupted rename has left the file with both names.
       Directories.flush(site.folder());
       fence().delete(from);
       return;
     }
-    if (Proof.isLayer(to, layer)) {
+    if (DeletePrecondition.isLayer(to, layer)) {
       Fence.setMode(from, Files.getPosixFilePermissions(to));
     } else {
       boolean active =
@@ -357,12 +359,13 @@ public final class Steps {
             null,
             () ->
                 parent.set(context.read(tx -> tx.layer(layer)).map(LayerRow::parent).orElse(null)))
-        .stepApart(null, () -> new SideMaps(context).frozen(site, family(), layer, parent.get()));
+        .parallelStep(
+            null, () -> new ChainIndexes(context).frozen(site, family(), layer, parent.get()));
   }
 
   /// Removes layers from the chain index that are deleted, or whose state is unknown.
   public Steps lost(List<UUID> layers) {
-    return step(null, () -> new SideMaps(context).lost(site, family(), layers));
+    return step(null, () -> new ChainIndexes(context).lost(site, family(), layers));
   }
 
   /// Sets the final transaction, which also deletes the intent.
@@ -476,7 +479,7 @@ public final class Steps {
   }
 
   private void goOn() throws IOException {
-    if (decided.isSo()) {
+    if (decided.holds()) {
       try {
         runFrom(List.of(this), decidedAt);
         return;
@@ -487,7 +490,7 @@ public final class Steps {
         close();
       }
     }
-    if (!used.isSo()) {
+    if (!used.holds()) {
       for (Step step : back) {
         take(step);
       }

@@ -3,10 +3,10 @@ package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobRun;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -66,7 +66,7 @@ final class CancelledCopies {
       } catch (ImageInUseException _) {
         return false;
       }
-      new SideMaps(context).lost(site, kept.family(), List.of(kept.id()));
+      new ChainIndexes(context).lost(site, kept.family(), List.of(kept.id()));
       return true;
     });
   }

@@ -6,7 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
@@ -25,7 +25,7 @@ import java.util.UUID;
 /// Cuts a branch of a family loose, once its lowest layer needs nothing beneath it. That layer's
 /// header names no base any more: from here on the branch is a family of its own, called by that
 /// layer as a rescan would.
-public final class FlattenCut extends ListedVerb<FlattenCut.Cut> {
+public final class FlattenCut extends StepListOperation<FlattenCut.Cut> {
   /// @param root the lowest layer of the branch
   record Cut(UUID root) {}
 
@@ -75,7 +75,7 @@ public final class FlattenCut extends ListedVerb<FlattenCut.Cut> {
     Set<UUID> branch =
         context.read(tx -> Family.of(tx.layersOfFamily(steps.family())).branch(it.root));
     steps
-        .decided(() -> steps.says(it.root, own -> own.withParent(null)))
+        .commitPoint(() -> steps.hasIdentity(it.root, own -> own.withParent(null)))
         .commit(tx -> commit(tx, steps.family(), it.root, branch))
         // Else the old family's side file would outlive the last layer that it is about.
         .lost(List.copyOf(branch));

@@ -5,13 +5,13 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.OpenRun;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 /// Where the header was not changed, nothing has happened, and the job commits again. So it does
 /// where a lower layer was to take the place of the uppermost and has not: after a crash a VM may
 /// write to the old file. The lower one becomes a layer beneath it again, with all that it holds.
-public final class MergeCommit extends ListedVerb<MergeCommit.Merged> {
+public final class MergeCommit extends StepListOperation<MergeCommit.Merged> {
   /// @param top the uppermost layer of the run
   /// @param gone the others
   /// @param kept whose file holds everything
@@ -93,8 +93,8 @@ public final class MergeCommit extends ListedVerb<MergeCommit.Merged> {
   @Override
   protected void list(Steps steps, Merged it) {
     steps
-        .undone(null, () -> stayBeneath(steps, it))
-        .decided(() -> isSwitched(steps, it) && !(steps.crashed() && isBeneath(steps, it)));
+        .onRollback(null, () -> stayBeneath(steps, it))
+        .commitPoint(() -> isSwitched(steps, it) && !(steps.crashed() && isBeneath(steps, it)));
     if (!it.kept.equals(it.top)) {
       steps.rename("rename", it.kept, it.top);
     }
@@ -122,10 +122,10 @@ public final class MergeCommit extends ListedVerb<MergeCommit.Merged> {
 
   /// True if the layer that stays lies beneath the uppermost as before the merge.
   private static boolean isBeneath(Steps steps, Merged it) throws IOException {
-    if (it.kept.equals(it.top) || !Files.exists(steps.file(it.kept)) || !steps.isThere(it.top)) {
+    if (it.kept.equals(it.top) || !Files.exists(steps.file(it.kept)) || !steps.exists(it.top)) {
       return false;
     }
-    if (steps.says(it.top, own -> own.withParent(it.parent))) {
+    if (steps.hasIdentity(it.top, own -> own.withParent(it.parent))) {
       // It has replaced the top layer, and still has its old name too.
       return false;
     }
@@ -155,7 +155,7 @@ public final class MergeCommit extends ListedVerb<MergeCommit.Merged> {
     }
     UUID parent = LayerFiles.identity(file).map(VarveIdentity::parentId).orElse(null);
     context.write(tx -> tx.update(Layers.require(tx, it.kept).withParent(parent)));
-    new SideMaps(context).lost(steps.site(), steps.family(), it.gone);
+    new ChainIndexes(context).lost(steps.site(), steps.family(), it.gone);
   }
 
   /// What a layer has to say of itself that was to take the place of the uppermost and has not.

@@ -7,12 +7,12 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Served;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Plan;
@@ -162,7 +162,7 @@ public final class MergeJob implements JobKind {
 
   /// A VM that writes to the reader may run for months: meanwhile the layers beneath become one.
   private OpenRun claim(PoolSite site, Run run) throws IOException {
-    SideMaps maps = new SideMaps(context);
+    ChainIndexes maps = new ChainIndexes(context);
     try {
       return OpenRun.claim(site, run, maps);
     } catch (ImageInUseException e) {

@@ -11,7 +11,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -34,7 +34,7 @@ import java.util.UUID;
 ///
 /// Recovery goes on; a verb that failed is undone. Where the catalog was lost in the midst, the
 /// rescan finds the rest ([io.varve.engine.internal.doctor.HalfPromotes]).
-public final class PromoteClone extends ListedVerb<PromoteClone.Promotion> {
+public final class PromoteClone extends StepListOperation<PromoteClone.Promotion> {
   /// @param clone_ that gets layers
   /// @param layers that it gets from their owner
   record Promotion(UUID clone_, UUID owner, List<UUID> layers) {}
@@ -99,7 +99,7 @@ public final class PromoteClone extends ListedVerb<PromoteClone.Promotion> {
     DiskRow clone = context.read(tx -> Layers.requireDisk(tx, it.clone_));
     DiskRow owner = context.read(tx -> Layers.requireDisk(tx, it.owner));
     steps
-        .decided(steps::crashed)
+        .commitPoint(steps::crashed)
         .relabel(
             "mark",
             it.layers,

@@ -7,8 +7,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.OtherState;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Family;
@@ -131,7 +131,7 @@ public final class Reaper {
 
   private void requireMeant(PoolSite site, List<SnapshotRow> names) throws IOException {
     for (SnapshotRow name : names) {
-      OtherState.requireNone(site, context.read(tx -> Layers.require(tx, name.layer())));
+      StateMismatch.requireNone(site, context.read(tx -> Layers.require(tx, name.layer())));
     }
   }
 
@@ -220,7 +220,7 @@ public final class Reaper {
       throws IOException {
     Set<UUID> disks = new HashSet<>();
     for (LayerRow layer : layers) {
-      if (OtherState.isIn(site, layer)) {
+      if (StateMismatch.isIn(site, layer)) {
         disks.add(layer.disk());
       }
     }

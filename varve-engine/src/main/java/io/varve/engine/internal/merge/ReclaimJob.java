@@ -6,12 +6,12 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.journal.Proof;
+import io.varve.engine.internal.journal.DeletePrecondition;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.space.DeadData;
 import io.varve.engine.internal.space.DeadData.Dead;
 import io.varve.engine.internal.space.LayerSpaces;
@@ -97,14 +97,15 @@ public final class ReclaimJob implements JobKind {
       flushIndexes(job.site(), claims.family);
       for (Dead each : dead) {
         job.step("punch");
-        Proof.requirePunchable(context, job.site(), claims.family.layers(), each.layer());
+        DeletePrecondition.requirePunchable(
+            context, job.site(), claims.family.layers(), each.layer());
         changed.add(each.layer().id());
         punch(job, each);
       }
     } finally {
       if (!changed.isEmpty()) {
         job.alone(() -> {
-          new SideMaps(context).lost(job.site(), job.row().family(), changed);
+          new ChainIndexes(context).lost(job.site(), job.row().family(), changed);
           return true;
         });
       }
@@ -116,7 +117,7 @@ public final class ReclaimJob implements JobKind {
     UUID id = job.row().family();
     Claims claims = new Claims(context.read(tx -> Family.read(tx, id)), new ArrayList<>());
     try {
-      Proof.requireUnread(context, site, claims.family.layers());
+      DeletePrecondition.requireUnread(context, site, claims.family.layers());
       boolean copied = hasCopies(job);
       for (LayerRow row : claims.family.layers()) {
         if (row.role() == NodeRole.RETIRED) {

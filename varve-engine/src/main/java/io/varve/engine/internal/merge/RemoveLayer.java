@@ -3,7 +3,7 @@ package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes a layer that nobody reads. Recovery goes on, unless the verb failed with the file still
 /// there, or the file is not the one any more that was to go.
-public final class RemoveLayer extends ListedVerb<RemoveLayer.Removed> {
+public final class RemoveLayer extends StepListOperation<RemoveLayer.Removed> {
   /// @param snapshot whose name goes with it
   record Removed(UUID layer, @Nullable UUID snapshot) {}
 
@@ -37,12 +37,13 @@ public final class RemoveLayer extends ListedVerb<RemoveLayer.Removed> {
   protected void list(Steps steps, Removed it) {
     Path file = steps.file(it.layer);
     steps
-        .decided(() -> !Files.exists(file) || steps.crashed() && steps.mayGo(it.layer, false))
+        .commitPoint(
+            () -> !Files.exists(file) || steps.crashed() && steps.mayDelete(it.layer, false))
         .unlink("unlink", file, it.layer, false)
-        .undone(
+        .onRollback(
             null,
             () -> {
-              if (steps.isThere(it.layer)) {
+              if (steps.exists(it.layer)) {
                 LayerFiles.freeze(file);
               }
             })

@@ -6,13 +6,13 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.OtherState;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
@@ -28,7 +28,7 @@ import java.util.function.UnaryOperator;
 /// Takes the names of layers away and keeps their data, because others read them, or because the
 /// snapshots may come back for a time. In the catalog all names go at once, and jobs are queued for
 /// what can be merged. Recovery goes on.
-public final class RetireLayer extends ListedVerb<RetireLayer.Retired> {
+public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
   /// @param snapshots what the layers are called by, in the same order
   /// @param shown how a user calls them, likewise
   /// @param until they can come back until then; 0: not at all
@@ -67,7 +67,8 @@ public final class RetireLayer extends ListedVerb<RetireLayer.Retired> {
   @Override
   protected void list(Steps steps, Retired it) {
     steps
-        .relabelFree("mark", it.layers, gone(it.until, context.now()), UnaryOperator.identity())
+        .relabelUnlessOpen(
+            "mark", it.layers, gone(it.until, context.now()), UnaryOperator.identity())
         .commit(tx -> commit(tx, steps.site(), steps.family(), it));
   }
 
@@ -76,7 +77,7 @@ public final class RetireLayer extends ListedVerb<RetireLayer.Retired> {
   /// @param until as for [#retire]
   public static boolean mark(Context context, PoolSite site, UUID family, UUID layer, long until)
       throws IOException {
-    SideMaps.Change change = new SideMaps(context).before(site, family, List.of(layer));
+    ChainIndexes.Change change = new ChainIndexes(context).before(site, family, List.of(layer));
     try {
       LayerFiles.relabel(site.file(PoolSite.fileName(layer)), layer, gone(until, context.now()));
     } catch (ImageInUseException _) {
@@ -95,7 +96,7 @@ public final class RetireLayer extends ListedVerb<RetireLayer.Retired> {
   /// when its name went, and says it in the end.
   static VarveIdentity told(CatalogTx tx, UUID layer, VarveIdentity own) {
     LayerRow row = Layers.require(tx, layer);
-    if (OtherState.is(row, own)) {
+    if (StateMismatch.is(row, own)) {
       return own;
     }
     return switch (row.role()) {

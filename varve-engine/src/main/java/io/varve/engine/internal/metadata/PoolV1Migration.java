@@ -10,7 +10,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.OwnIntents;
+import io.varve.engine.internal.pool.LocalIntents;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.JobState;
 import java.io.IOException;
@@ -26,13 +26,13 @@ final class PoolV1Migration {
   private final PoolLog log;
   private final PoolSite site;
   private final Catalog catalog;
-  private final OwnIntents own;
+  private final LocalIntents own;
 
   PoolV1Migration(Context context, PoolLog log) {
     this.log = log;
     this.site = log.site();
     this.catalog = context.config().catalog();
-    this.own = new OwnIntents(context.config().home());
+    this.own = new LocalIntents(context.config().home());
   }
 
   /// Replaces the log of an interrupted attempt, because an older program may have continued since.

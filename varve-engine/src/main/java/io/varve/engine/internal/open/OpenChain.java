@@ -5,11 +5,11 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.LayerFormat;
@@ -107,8 +107,8 @@ public final class OpenChain implements FrozenSource {
     if (parent == null || !site.virtual()) {
       return;
     }
-    known = SideMaps.of(site, top.family()).find(parent);
-    if (known != null && known.rootFirst().size() < SideMaps.LEAST_DEPTH) {
+    known = ChainIndexes.of(site, top.family()).find(parent);
+    if (known != null && known.rootFirst().size() < ChainIndexes.LEAST_DEPTH) {
       dropUnused();
     }
   }
@@ -156,7 +156,9 @@ public final class OpenChain implements FrozenSource {
 
   /// The newest frozen layer, if the chain is long and had to be walked.
   @Nullable UUID unmapped(Chain chain) {
-    return taken || !site.virtual() || chain.depth() <= SideMaps.LEAST_DEPTH ? null : top.parent();
+    return taken || !site.virtual() || chain.depth() <= ChainIndexes.LEAST_DEPTH
+        ? null
+        : top.parent();
   }
 
   private void requireRight(Chain chain, boolean writable) throws IOException {

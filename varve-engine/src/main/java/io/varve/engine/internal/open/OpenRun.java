@@ -4,11 +4,11 @@ package io.varve.engine.internal.open;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Run;
 import io.varve.engine.model.NodeRole;
@@ -60,7 +60,7 @@ public final class OpenRun implements Closeable {
   private int keeper;
   private boolean stateRead;
   private boolean alone;
-  private SideMaps.@Nullable Change change;
+  private ChainIndexes.@Nullable Change change;
 
   private OpenRun(PoolSite site, Run run) {
     this.site = site;
@@ -71,7 +71,7 @@ public final class OpenRun implements Closeable {
   /// and go. A reader of a state that goes with the merge is waited for.
   ///
   /// @throws io.varve.image.ImageInUseException if one of them is at work
-  public static OpenRun claim(PoolSite site, Run run, SideMaps maps) throws IOException {
+  public static OpenRun claim(PoolSite site, Run run, ChainIndexes maps) throws IOException {
     OpenRun open = new OpenRun(site, run);
     try {
       open.stateRead = isStateRead(site.file(run.top()));
@@ -136,7 +136,7 @@ public final class OpenRun implements Closeable {
   /// Tells the side file that the merge is done. Where the layer that stays took data from beneath,
   /// the map is made anew.
   public void merged() {
-    SideMaps.Change begun = change;
+    ChainIndexes.Change begun = change;
     List<UUID> ids = rows.stream().map(LayerRow::id).toList();
     if (begun != null && !takesFromBeneath()) {
       begun.merged(ids.subList(1, ids.size()), ids.getFirst());

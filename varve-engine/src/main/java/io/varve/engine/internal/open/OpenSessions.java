@@ -3,11 +3,11 @@ package io.varve.engine.internal.open;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.image.chain.Chain;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -71,7 +71,7 @@ public final class OpenSessions {
       this.site = site;
       this.chain = chain;
       this.top = top.id();
-      this.late = chain.depth() > SideMaps.LEAST_DEPTH;
+      this.late = chain.depth() > ChainIndexes.LEAST_DEPTH;
       this.key = new Key(site.row().id(), top.family());
     }
 
@@ -88,7 +88,7 @@ public final class OpenSessions {
     @Override
     public void grown(UUID layer) throws IOException {
       top = layer;
-      late = chain.depth() > SideMaps.LEAST_DEPTH;
+      late = chain.depth() > ChainIndexes.LEAST_DEPTH;
       share(site, key);
     }
   }

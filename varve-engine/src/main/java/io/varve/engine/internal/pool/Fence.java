@@ -196,7 +196,12 @@ public final class Fence implements AutoCloseable {
       if (!lock.renew()) {
         throw lost(null);
       }
-    } catch (IOException e) { throw lost(e); } } private StoreException lost(@Nullable IOException cause) {
+    } catch (IOException e) {
+      throw lost(e);
+    }
+  }
+
+  private StoreException lost(@Nullable IOException cause) {
     String pool = site.row().name();
     StoreException lost =
         new StoreException(
@@ -481,7 +486,7 @@ public final class Fence implements AutoCloseable {
   @Override
   public synchronized void close() {
     // The log is locked often, and the lock around it will notice the same loss.
- if (held.remove(this) && (held.isEmpty() || !scope.equals(LockScope.LOG))) {
+    if (held.remove(this) && (held.isEmpty() || !scope.equals(LockScope.LOG))) {
       try {
         renew();
       } catch (StoreException _) {

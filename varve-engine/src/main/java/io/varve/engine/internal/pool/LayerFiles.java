@@ -62,7 +62,7 @@ public final class LayerFiles {
       @Nullable Qcow2Layer backing)
       throws IOException {
     try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
-      NewLayer.of(options).write(storage, null);
+      EmptyLayer.of(options).write(storage, null);
       if (backing != null && !backing.bitmaps().list().isEmpty()) {
         try (Qcow2Layer overlay =
             Qcow2Layer.open(ForwardingStorage.handleOn(storage), readWrite())) {

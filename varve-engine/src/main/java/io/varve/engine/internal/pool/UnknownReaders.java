@@ -151,15 +151,15 @@ public final class UnknownReaders {
     return this;
   }
 
-  /// Records a file whose backing file differs from its row. A file with an [OtherState] counts as
-  /// its own reader.
+  /// Records a file whose backing file differs from its row. A file with an [StateMismatch] counts
+  /// as its own reader.
   private void noteOther(Path file, LayerRow row) {
     try {
       VarveIdentity header = identity(file).orElse(null);
       if (header == null) {
         return;
       }
-      if (OtherState.is(row, header)) {
+      if (StateMismatch.is(row, header)) {
         readers.putIfAbsent(row.file(), file);
         others.add(file);
       }
@@ -228,7 +228,7 @@ public final class UnknownReaders {
     String name = PoolSite.fileName(layer);
     Path file = site.file(name);
     return file.equals(readers.get(name))
-        ? OtherState.why(file)
+        ? StateMismatch.why(file)
         : "%s is backed by %s, but the pool's metadata does not list it"
             .formatted(readers.get(name), name);
   }

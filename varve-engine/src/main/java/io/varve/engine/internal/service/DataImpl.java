@@ -11,11 +11,11 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Room;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskIo;
@@ -86,7 +86,7 @@ final class DataImpl implements DiskData {
     UUID unmapped = session.opened().unmapped();
     if (unmapped != null) {
       // The next one to open it need not walk.
-      new SideMaps(parts.context()).catchUp(disk[0].site(), disk[0].disk().family(), unmapped);
+      new ChainIndexes(parts.context()).catchUp(disk[0].site(), disk[0].disk().family(), unmapped);
     }
     return session;
   }

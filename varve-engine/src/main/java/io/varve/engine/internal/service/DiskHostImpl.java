@@ -8,8 +8,8 @@ import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachments;
@@ -93,7 +93,7 @@ final class DiskHostImpl implements DiskHost {
     if (unmapped != null) {
       // The next one to open it need not walk.
       Resolver.Found found = disk.found();
-      new SideMaps(parts.context()).catchUp(found.site(), found.disk().family(), unmapped);
+      new ChainIndexes(parts.context()).catchUp(found.site(), found.disk().family(), unmapped);
     }
     return disk;
   }

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotsImpl implements Snapshots {
   private final Parts parts;
   private final Graces graces;
-  private final Abandoned left;
+  private final PreRevertSnapshots left;
   private final FreeNames names;
   private final ComputeService compute;
   private final DiskSnapshots taking;
@@ -55,7 +55,7 @@ final class SnapshotsImpl implements Snapshots {
   SnapshotsImpl(Parts parts) {
     this.parts = parts;
     this.graces = new Graces(parts);
-    this.left = new Abandoned(parts);
+    this.left = new PreRevertSnapshots(parts);
     this.names = new FreeNames(parts.context());
     this.compute = new ComputeService(parts);
     this.taking = new DiskSnapshots(parts);

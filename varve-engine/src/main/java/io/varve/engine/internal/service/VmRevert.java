@@ -35,7 +35,7 @@ final class VmRevert {
   private final Parts parts;
   private final VmSnapshots snapshots;
   private final VmStateCapture notes;
-  private final Abandoned left;
+  private final PreRevertSnapshots left;
   private final FreeNames names;
   private final VmFileRestore former;
 
@@ -43,7 +43,7 @@ final class VmRevert {
     this.parts = parts;
     this.snapshots = snapshots;
     this.notes = new VmStateCapture(parts);
-    this.left = new Abandoned(parts);
+    this.left = new PreRevertSnapshots(parts);
     this.names = new FreeNames(parts.context());
     this.former = new VmFileRestore(parts);
   }

@@ -3,9 +3,9 @@ package io.varve.engine.internal.space;
 
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.engine.internal.tree.Family;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
@@ -52,7 +52,7 @@ public final class ChainHealth {
   }
 
   private @Nullable String beneath(UUID familyId, UUID parent) {
-    if (SideMaps.isUnchanged(site, familyId, parent)) {
+    if (ChainIndexes.isUnchanged(site, familyId, parent)) {
       return null;
     }
     for (LayerRow layer : family.chain(parent)) {

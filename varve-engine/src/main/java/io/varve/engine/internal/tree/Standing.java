@@ -4,9 +4,9 @@ package io.varve.engine.internal.tree;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.image.chain.side.ChainLook;
 import java.nio.file.Files;
 import java.util.UUID;
@@ -28,7 +28,7 @@ public final class Standing {
     this.site = site;
     this.top = top;
     UUID parent = top.parent();
-    this.beneath = parent == null ? null : SideMaps.look(site, top.family(), parent);
+    this.beneath = parent == null ? null : ChainIndexes.look(site, top.family(), parent);
   }
 
   /// Begins to look.

@@ -7,12 +7,12 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EmptyLayer;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewLayer;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
@@ -33,7 +33,7 @@ import java.util.UUID;
 /// Makes fast clones, an overlay for each. One flush is for all of them, and one of the folder for
 /// their names; one transaction notes them all. The base is looked at once, whatever the number of
 /// clones. Recovery goes on where all overlays are there, or one was used; else all go.
-public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
+public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
   /// From so many names on, all disks of the pool are read at once.
   private static final int MANY = 32;
 
@@ -114,7 +114,7 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
   private void overlays(PoolSite site, LayerRow base, Qcow2Info info, Batch batch)
       throws IOException {
     List<Path> files = batch.layers.stream().map(id -> site.file(PoolSite.fileName(id))).toList();
-    NewLayer overlay = NewLayer.of(Overlays.on(site, info, base.file(), batch.identity(0)));
+    EmptyLayer overlay = EmptyLayer.of(Overlays.on(site, info, base.file(), batch.identity(0)));
     Fence fence = Fence.of(site, base.family());
     List<Path> staged = new ArrayList<>();
     try (FolderFlush folder = FolderFlush.open(site.folder())) {
@@ -173,8 +173,8 @@ public final class CloneLinked extends ListedVerb<CloneLinked.Batch> {
     // Used ones were made whole once: this catalog was restored from a copy of that moment.
     boolean made = steps.crashed() && there.equals(batch.layers) || !used.isEmpty();
     steps
-        .undone(null, () -> remove(steps.fence(), batch.layers))
-        .decided(() -> made && !active.isEmpty())
+        .onRollback(null, () -> remove(steps.fence(), batch.layers))
+        .commitPoint(() -> made && !active.isEmpty())
         .unlessTaken()
         .commit(tx -> commit(tx, site, batch.only(active)))
         .step(null, () -> remove(steps.fence(), batch.layers));

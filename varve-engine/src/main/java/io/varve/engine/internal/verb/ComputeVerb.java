@@ -4,7 +4,7 @@ package io.varve.engine.internal.verb;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// Recovery repairs the image (which gives leaked clusters back), then asks its snapshot table: a
 /// create counts if the snapshot is there, an apply if the disk is what it was at the snapshot, and
 /// a delete is done again.
-public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
+public final class ComputeVerb extends StepListOperation<ComputeVerb.Change> {
   private static final String CREATE = "create";
   private static final String APPLY = "apply";
   private static final String DELETE = "delete";
@@ -179,12 +179,12 @@ public final class ComputeVerb extends ListedVerb<ComputeVerb.Change> {
   protected void list(Steps steps, Change it) {
     Path file = steps.site().file(it.file);
     steps
-        .settled(() -> {
+        .beforeRecovery(() -> {
           if (steps.crashed() && !isAnother(file, it)) {
             repair(file);
           }
         })
-        .decided(() -> !isAnother(file, it) && isToFinish(file, it, steps.crashed()));
+        .commitPoint(() -> !isAnother(file, it) && isToFinish(file, it, steps.crashed()));
     if (steps.recovering()) {
       steps.step(null, () -> change(steps.site(), it));
     }

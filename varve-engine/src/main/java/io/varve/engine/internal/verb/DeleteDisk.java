@@ -7,13 +7,13 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes a disk: the files that no other disk reads go, and those that clones read say that they
 /// are retired. Recovery goes on, unless a VM was started on the disk before its first file went.
-public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
+public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   /// @param stamp of the layer that takes its writes
   record Deleted(UUID disk, @Nullable String stamp) {}
 
@@ -185,11 +185,11 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
   protected void list(Steps steps, Deleted it) {
     DiskRow disk = context.read(tx -> Layers.requireDisk(tx, it.disk));
     Fate fate = fate(disk);
-    steps.decided(
+    steps.commitPoint(
         () -> !steps.crashed() || !OldLayer.isWorkedWith(active(steps.site(), disk), it.stamp));
     // First, since a VM that starts on it keeps the disk.
     unlink(steps, fate, row -> row.id().equals(disk.activeLayer()));
-    steps.relabelFree(
+    steps.relabelUnlessOpen(
         "mark",
         fate.kept.stream().map(LayerRow::id).toList(),
         RetireLayer.gone(0, context.now()),
@@ -197,7 +197,7 @@ public final class DeleteDisk extends ListedVerb<DeleteDisk.Deleted> {
     unlink(steps, fate, row -> !row.id().equals(disk.activeLayer()));
     List<UUID> gone = fate.doomed.stream().map(LayerRow::id).toList();
     steps
-        .step(null, () -> NewNames.forget(steps.fence(), it.disk))
+        .step(null, () -> RenameMarkers.forget(steps.fence(), it.disk))
         .commit(tx -> commit(tx, it.disk, fate))
         .lost(gone);
   }

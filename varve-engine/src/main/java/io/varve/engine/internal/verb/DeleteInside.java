@@ -3,7 +3,7 @@ package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes a compute snapshot of disks that a VM has open; the VM changes the images. Recovery
 /// waits until the VM is done, and deletes the snapshot if it is still there.
-public final class DeleteInside extends ListedVerb<DeleteInside.Deleted> {
+public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> {
   /// @param internal id of the snapshot inside the image
   /// @param taken when it was; null where an older Varve began the verb
   record Deleted(
@@ -128,8 +128,8 @@ public final class DeleteInside extends ListedVerb<DeleteInside.Deleted> {
   protected void list(Steps steps, Deleted it) {
     ImageOwner image = new ImageOwner(runners, steps.site(), steps.args());
     steps
-        .settled(() -> image.settle(steps.crashed()))
-        .decided(() -> steps.crashed() || left(image, it).isEmpty());
+        .beforeRecovery(() -> image.settle(steps.crashed()))
+        .commitPoint(() -> steps.crashed() || left(image, it).isEmpty());
     if (steps.recovering()) {
       steps.step(
           null,

@@ -4,7 +4,7 @@ package io.varve.engine.internal.verb;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Intent;
-import io.varve.engine.internal.journal.JournaledVerb;
+import io.varve.engine.internal.journal.JournaledOperation;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /// A verb that gives a disk another layer to write to, and was cut short. After recovery the stored
 /// definitions of VMs that are off name that layer.
-public record FollowedVerb(JournaledVerb verb, Context context, Definitions definitions)
-    implements JournaledVerb {
+public record FollowedVerb(JournaledOperation verb, Context context, Definitions definitions)
+    implements JournaledOperation {
   @Override
   public String name() {
     return verb.name();

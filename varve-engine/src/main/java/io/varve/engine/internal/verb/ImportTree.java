@@ -2,7 +2,7 @@
 package io.varve.engine.internal.verb;
 
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -34,7 +34,7 @@ import java.util.UUID;
 /// Makes a disk of an image with all snapshots inside it, or of a chain of images that were made at
 /// snapshots: each becomes a storage snapshot. A layer for each state is filled under a temporary
 /// name; then all get their own, the active layer last.
-public final class ImportTree extends ListedVerb<ImportTree.Imported> {
+public final class ImportTree extends StepListOperation<ImportTree.Imported> {
   private static final int PIECE = 2 << 20;
 
   /// @param layers each before those on it, the one that takes writes last
@@ -91,14 +91,14 @@ public final class ImportTree extends ListedVerb<ImportTree.Imported> {
   protected void list(Steps steps, Imported it) {
     UUID active = it.layers.getLast();
     steps
-        .decided(() -> steps.crashed() && Published.isWhole(steps, it.layers, _ -> false))
+        .commitPoint(() -> steps.crashed() && Published.isWhole(steps, it.layers, _ -> false))
         .unlessTaken()
         .unlessUsed(() ->
             steps.crashed()
                 && (Files.exists(steps.file(active))
                     || LayerUse.ofDisks(context, steps.site(), it.layers, List.of(it.disk))));
     for (UUID layer : it.layers) {
-      steps.undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(layer)));
+      steps.onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(layer)));
     }
     steps.commit(() -> {
       Published made = Published.of(steps.site(), it.layers);

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Changes what a storage snapshot is called, or whether it is held. Once its file has the new
 /// label, so has the snapshot. Readers of the file, a VM among them, see nothing of it.
-public final class LabelSnapshot extends ListedVerb<LabelSnapshot.Label> {
+public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> {
   /// @param held whether it is
   /// @param holder a new one; without one, the holder from before goes on holding it
   record Label(
@@ -54,7 +54,7 @@ public final class LabelSnapshot extends ListedVerb<LabelSnapshot.Label> {
     UnaryOperator<VarveIdentity> label =
         own -> own.asSnapshot(it.name, it.snapshot, own.frozenEpochMillis()).withHeld(it.held);
     steps
-        .decided(() -> steps.says(it.layer, label))
+        .commitPoint(() -> steps.hasIdentity(it.layer, label))
         .relabel("mark", it.layer, label)
         .commit(tx -> commit(tx, it));
   }

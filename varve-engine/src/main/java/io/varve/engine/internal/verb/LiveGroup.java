@@ -5,7 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.journal.Group;
+import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
@@ -64,7 +64,7 @@ final class LiveGroup {
   }
 
   private final Context context;
-  private final Group group;
+  private final IntentGroup group;
   private final Args args;
   private final boolean crashed;
 
@@ -104,13 +104,13 @@ final class LiveGroup {
 
   /// Whether the VM went along with the verb, or all disks at rest did. The first one that is
   /// looked at decides for all.
-  boolean switched(Steps.Question question) throws IOException {
+  boolean switched(Steps.Condition question) throws IOException {
     return group.goesForward(
         _ -> {
           for (Member member : members()) {
             member.site(context).requirePresent();
           }
-          return question.isSo();
+          return question.holds();
         },
         LiveGroup::stamped);
   }
@@ -131,7 +131,7 @@ final class LiveGroup {
     group.decide(true, LiveGroup::stamped);
   }
 
-  private static Args stamped(Group.Left each) throws IOException {
+  private static Args stamped(IntentGroup.Left each) throws IOException {
     UUID old = each.args().idOrNull("layer");
     return old == null
         ? each.args()
@@ -148,7 +148,7 @@ final class LiveGroup {
     if (Files.exists(next) && ImageUse.of(next).written()) {
       return false;
     }
-    for (Group.Left each : left()) {
+    for (IntentGroup.Left each : left()) {
       if (isThis(each)) {
         return OldLayer.isWorkedWith(old, each.args().textOrNull("stamp"))
             && (!Files.exists(next) || TakeSnapshot.isWorkedWith(old, next));
@@ -157,12 +157,12 @@ final class LiveGroup {
     return false;
   }
 
-  private boolean isThis(Group.Left each) {
+  private boolean isThis(IntentGroup.Left each) {
     return each.args().id("next").equals(args.id("next"));
   }
 
   /// The disks that are not dealt with yet.
-  List<Group.Left> left() {
+  List<IntentGroup.Left> left() {
     return group.left();
   }
 
@@ -171,7 +171,7 @@ final class LiveGroup {
     return left().stream().map(LiveGroup::layer).toList();
   }
 
-  private static NewLayer layer(Group.Left each) {
+  private static NewLayer layer(IntentGroup.Left each) {
     Args args = each.args();
     Path old = each.site().file(PoolSite.fileName(args.id("layer")));
     return new NewLayer(

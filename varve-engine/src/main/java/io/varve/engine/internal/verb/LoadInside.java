@@ -3,7 +3,7 @@ package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
@@ -22,7 +22,7 @@ import java.util.UUID;
 ///
 /// A VM carries out its order also when Varve has died, and tells recovery what came of it. Of a VM
 /// that has ended since nothing is known but its images, which are left as they are.
-public final class LoadInside extends ListedVerb<LoadInside.Loaded> {
+public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
   record Loaded(UUID disk, UUID group, String file, UUID layer, String name, String vm) {}
 
   private final Runners runners;
@@ -67,7 +67,7 @@ public final class LoadInside extends ListedVerb<LoadInside.Loaded> {
   @Override
   protected void list(Steps steps, Loaded it) {
     ImageOwner image = new ImageOwner(runners, steps.site(), steps.args());
-    steps.decided(() -> {
+    steps.commitPoint(() -> {
       boolean loaded = image.settle(steps.crashed());
       boolean forward = steps.group().goesForward(_ -> loaded);
       image.forget();

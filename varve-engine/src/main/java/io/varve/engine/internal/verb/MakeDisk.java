@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -39,7 +39,7 @@ import java.util.stream.Collectors;
 /// 4. catalog
 ///
 /// Recovery asks whether the file has its own name: if so 4 follows, else it goes.
-public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
+public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
   record Made(UUID disk, UUID layer, String name, String file, boolean inPlace, long when) {}
 
   public MakeDisk(Context context, Journal journal) {
@@ -203,8 +203,8 @@ public final class MakeDisk extends ListedVerb<MakeDisk.Made> {
     Path file = steps.site().file(it.file);
     UUID pool = steps.site().row().id();
     steps
-        .undone(null, () -> remove(steps.fence(), file, it))
-        .decided(() -> steps.crashed() && RegisterImage.isMarked(file, it.layer))
+        .onRollback(null, () -> remove(steps.fence(), file, it))
+        .commitPoint(() -> steps.crashed() && RegisterImage.isMarked(file, it.layer))
         .unlessTaken()
         .commit(() -> {
           NewImage image = NewImage.of(file);

@@ -50,7 +50,7 @@ public record Published(List<One> layers) {
   /// so, the verb had its end, and the disk has changed since.
   static boolean isWhole(Steps steps, List<UUID> ids, Outside outside) throws IOException {
     for (UUID id : ids) {
-      if (!steps.isThere(id)) {
+      if (!steps.exists(id)) {
         return false;
       }
     }

@@ -3,7 +3,7 @@ package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.OpenChain;
 import io.varve.engine.internal.pool.Context;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Recovery gives back the clusters that a crash left without an owner, then asks the image's
 /// snapshot table. The disk itself is what it was at every moment.
-public final class ReceiveInside extends ListedVerb<ReceiveInside.Received> {
+public final class ReceiveInside extends StepListOperation<ReceiveInside.Received> {
   /// @param origin id of the snapshot that it is a copy of
   record Received(UUID disk, String file, @Nullable UUID origin, long when) {}
 
@@ -77,12 +77,12 @@ public final class ReceiveInside extends ListedVerb<ReceiveInside.Received> {
   protected void list(Steps steps, Received it) {
     Path file = steps.site().file(it.file);
     steps
-        .settled(() -> {
+        .beforeRecovery(() -> {
           if (steps.crashed()) {
             ComputeVerb.repair(file);
           }
         })
-        .decided(() -> isMade(NewImage.of(file), it))
+        .commitPoint(() -> isMade(NewImage.of(file), it))
         .commit(() -> {
           List<InternalSnapshot> inside = NewImage.of(file).inside();
           return tx -> ComputeSnapshots.align(tx, Layers.requireDisk(tx, it.disk), inside);

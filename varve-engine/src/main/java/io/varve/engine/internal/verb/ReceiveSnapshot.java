@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.Verbs;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 /// other verb waits for it, and the open base keeps away every program that would change that. Once
 /// the layer has its name, recovery notes it as the verb would have; before, nothing refers to the
 /// new files, and they go.
-public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> {
+public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Received> {
   /// @param active the layer that takes the writes of a new disk
   record Received(
       UUID disk, UUID layer, @Nullable UUID active, long when, @Nullable String remark) {
@@ -184,12 +184,12 @@ public final class ReceiveSnapshot extends ListedVerb<ReceiveSnapshot.Received> 
   protected void list(Steps steps, Received it) {
     UUID active = it.active;
     steps
-        .decided(() -> steps.crashed() && Published.isWhole(steps, it.layers(), this::isKnown))
+        .commitPoint(() -> steps.crashed() && Published.isWhole(steps, it.layers(), this::isKnown))
         .unlessTaken()
         .unlessUsed(() -> isUsed(steps, it))
-        .undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.layer)));
+        .onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.layer)));
     if (active != null) {
-      steps.undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(active)));
+      steps.onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(active)));
     }
     if (steps.recovering()) {
       note(steps, it, _ -> {});

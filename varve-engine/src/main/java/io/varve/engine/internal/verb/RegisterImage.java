@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Takes an image on external storage as a disk, in place: 1. intent, 2. Varve's identity in its
 /// header, 3. catalog. Recovery goes on where the identity is there.
-public final class RegisterImage extends ListedVerb<RegisterImage.Registered> {
+public final class RegisterImage extends StepListOperation<RegisterImage.Registered> {
   record Registered(UUID disk, UUID layer, String name, String file, long when) {}
 
   public RegisterImage(Context context, Journal journal) {
@@ -112,7 +112,7 @@ public final class RegisterImage extends ListedVerb<RegisterImage.Registered> {
   protected void list(Steps steps, Registered it) {
     UUID pool = steps.site().row().id();
     steps
-        .decided(() -> isMarked(Path.of(it.file), it.layer))
+        .commitPoint(() -> isMarked(Path.of(it.file), it.layer))
         .unlessTaken()
         .commit(() -> {
           NewImage image = NewImage.of(Path.of(it.file));

@@ -4,14 +4,14 @@ package io.varve.engine.internal.verb;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewNames;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
+import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.NodeRole;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// Gives a disk another name. Its files are called by layer, so none of them moves:
 ///
 /// 1. intent
-/// 2. on virtual storage, a note of the new name ([NewNames]): from here on the disk has it
+/// 2. on virtual storage, a note of the new name ([RenameMarkers]): from here on the disk has it
 /// 3. the headers of the disk's layers say it, as far as nobody writes to them; then the note goes.
 ///    Of many layers only the active one says it now: the others wait for [#settle]
 /// 4. catalog
@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// On external storage the one image says it, or nothing has happened: a VM that runs on it is
 /// refused. Recovery asks the note, then the image, and goes on where either has the new name; if
 /// another disk got that name meanwhile, the old one comes back in the same way.
-public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
+public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
   /// A rename takes a moment, and each header a flush.
   private static final int MOST_AT_ONCE = 32;
 
@@ -60,14 +60,14 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
   protected void list(Steps steps, Renamed it) {
     PoolSite site = steps.site();
     steps
-        .undone(
+        .onRollback(
             null,
             () -> {
               if (happened(site, it.disk, it.name)) {
                 tell(steps.fence(), it.disk, it.old);
               }
             })
-        .decided(() -> happened(site, it.disk, it.name))
+        .commitPoint(() -> happened(site, it.disk, it.name))
         .unlessTaken()
         .step(null, () -> tell(steps.fence(), it.disk, it.name))
         .commit(tx -> tx.update(Layers.requireDisk(tx, it.disk).withName(it.name)));
@@ -78,11 +78,11 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
     PoolSite site = fence.site();
     context.step(name(), "note");
     if (site.virtual()) {
-      NewNames.note(fence, disk, name);
+      RenameMarkers.note(fence, disk, name);
     }
     if (mark(site, disk, name, MOST_AT_ONCE)) {
       context.step(name(), "settle");
-      NewNames.forget(fence, disk);
+      RenameMarkers.forget(fence, disk);
     }
   }
 
@@ -114,10 +114,10 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
     if (!Files.exists(file)) {
       return true;
     }
-    SideMaps.Change change =
+    ChainIndexes.Change change =
         layer.role() == NodeRole.ACTIVE
             ? null
-            : new SideMaps(context).before(site, layer.family(), List.of(layer.id()));
+            : new ChainIndexes(context).before(site, layer.family(), List.of(layer.id()));
     try {
       LayerFiles.relabel(file, layer.id(), own -> own.withDisk(own.diskId(), name));
     } catch (ImageInUseException e) {
@@ -134,7 +134,8 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
 
   private boolean happened(PoolSite site, UUID disk, String name) throws IOException {
     if (site.virtual()) {
-      return NewNames.of(site, disk).filter(name::equals).isPresent() || told(site, disk, name);
+      return RenameMarkers.of(site, disk).filter(name::equals).isPresent()
+          || told(site, disk, name);
     }
     return told(site, disk, name);
   }
@@ -154,11 +155,11 @@ public final class RenameDisk extends ListedVerb<RenameDisk.Renamed> {
   ///
   /// @param family whose disks, or null for all of the pool
   public void settle(PoolSite site, @Nullable UUID family) throws IOException {
-    for (Map.Entry<UUID, String> note : NewNames.all(site).entrySet()) {
+    for (Map.Entry<UUID, String> note : RenameMarkers.all(site).entrySet()) {
       Optional<DiskRow> disk = context.read(tx -> tx.disk(note.getKey()));
       boolean meant = disk.isPresent() && (family == null || disk.get().family().equals(family));
       if (meant && mark(site, note.getKey(), note.getValue(), Integer.MAX_VALUE)) {
-        NewNames.forget(Fence.of(site, disk.get().family()), note.getKey());
+        RenameMarkers.forget(Fence.of(site, disk.get().family()), note.getKey());
       }
     }
   }

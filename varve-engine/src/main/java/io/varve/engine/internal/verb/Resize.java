@@ -7,7 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
@@ -26,7 +26,7 @@ import java.util.function.UnaryOperator;
 
 /// Sets a disk's size. The file's header is the truth, and its change is one write: 1. intent, 2.
 /// the file, 3. catalog. Recovery reads the size from the file.
-public final class Resize extends ListedVerb<Resize.Resized> {
+public final class Resize extends StepListOperation<Resize.Resized> {
   static final int UNIT = 512;
 
   record Resized(UUID disk, String file) {}

@@ -5,7 +5,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -32,7 +32,7 @@ import java.util.UUID;
 ///
 /// Recovery finishes what there is of the way back, then the VM gets the images. Where the way back
 /// had not begun, the guest starts anew from what the disks are.
-public final class RestartInside extends ListedVerb<RestartInside.Restarted> {
+public final class RestartInside extends StepListOperation<RestartInside.Restarted> {
   record Restarted(UUID disk, String vm, String device, String file, UUID layer) {
     NewLayer image(PoolSite site) {
       VmDisk open = new VmDisk(device, site.file(file), true);
@@ -91,7 +91,7 @@ public final class RestartInside extends ListedVerb<RestartInside.Restarted> {
 
   @Override
   protected void list(Steps steps, Restarted it) {
-    steps.settled(() -> {
+    steps.beforeRecovery(() -> {
       for (IntentRow row :
           context.read(tx -> tx.intents(steps.site().row().id(), steps.family()))) {
         if (row.verb().equals(atRest.name())) {

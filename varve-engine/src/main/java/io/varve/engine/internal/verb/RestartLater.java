@@ -5,7 +5,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -28,7 +28,7 @@ import java.util.UUID;
 /// The disks of such a VM are finished by the next verb on any disk that shares layers with them.
 /// That one may be a clone in another VM. Its caller does not expect this VM to start, so that a
 /// verb that means the disk or the VM does it.
-public final class RestartLater extends ListedVerb<RestartLater.Start> {
+public final class RestartLater extends StepListOperation<RestartLater.Start> {
   /// @param layer that the disk was reverted to, and that the VM gets as `device`
   record Start(UUID disk, UUID layer, String vm, String device) {}
 

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -20,7 +20,7 @@ import java.util.function.UnaryOperator;
 
 /// Brings a disk back that [WithdrawDisk] took away. Once the layer that took its writes takes them
 /// again, the disk is there.
-public final class RestoreDisk extends ListedVerb<RestoreDisk.Restored> {
+public final class RestoreDisk extends StepListOperation<RestoreDisk.Restored> {
   /// @param snapshots layers of those that were deleted with the disk
   record Restored(UUID disk, UUID active, String name, List<UUID> snapshots) {}
 
@@ -50,7 +50,7 @@ public final class RestoreDisk extends ListedVerb<RestoreDisk.Restored> {
     UnaryOperator<VarveIdentity> active =
         own -> own.undeleted().asActive().withDisk(it.disk, it.name);
     steps
-        .decided(() -> steps.says(it.active, active))
+        .commitPoint(() -> steps.hasIdentity(it.active, active))
         .relabel("restore", it.active, active)
         .step(null, () -> Fence.setWritable(steps.file(it.active), true))
         .relabel("mark", it.snapshots, VarveIdentity::undeleted, UnaryOperator.identity())

@@ -7,9 +7,9 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.journal.Group;
+import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Recovery asks whether the overlay is complete, and the old layer as it was: if so it goes on,
 /// else the overlay goes.
-public final class RevertDisk extends ListedVerb<RevertDisk.Reverted> {
+public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param old that took the writes, null if it is missing
   /// @param next that takes them from then on
   /// @param keep what the present state is kept as, with the id `snapshot`; null to let it go
@@ -172,7 +172,7 @@ public final class RevertDisk extends ListedVerb<RevertDisk.Reverted> {
     }
     LiveGroup group = new LiveGroup(context, steps);
     return group.switched(() -> {
-      for (Group.Left each : group.left()) {
+      for (IntentGroup.Left each : group.left()) {
         UUID next = each.args().id("next");
         if (!LayerFiles.isLayer(each.site().file(PoolSite.fileName(next)), next)
             || isWorkedWith(each.site(), each.args())) {
@@ -280,16 +280,16 @@ public final class RevertDisk extends ListedVerb<RevertDisk.Reverted> {
   protected void list(Steps steps, Reverted it) {
     steps
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
-        .undone(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
-        .undone(null, () -> leaveFiles(steps))
-        .undone(
+        .onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
+        .onRollback(null, () -> leaveFiles(steps))
+        .onRollback(
             null,
             () -> {
-              if (it.old != null && steps.isThere(it.old)) {
+              if (it.old != null && steps.exists(it.old)) {
                 OldLayer.thaw(steps.file(it.old), it.old);
               }
             })
-        .decided(() ->
+        .commitPoint(() ->
             // First, since it settles the matter for the other disks too.
             allMade(steps)
                 && LayerFiles.isLayer(steps.file(it.next), it.next)

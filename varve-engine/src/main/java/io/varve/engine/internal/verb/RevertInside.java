@@ -2,9 +2,9 @@
 package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.journal.Group;
+import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Recovery goes forward once an image has changed. It leaves all as they are if a VM has worked
 /// with one of them since.
-public final class RevertInside extends ListedVerb<RevertInside.Reverted> {
+public final class RevertInside extends StepListOperation<RevertInside.Reverted> {
   /// @param stamp of the image before the verb
   record Reverted(
       UUID disk, UUID group, String file, UUID layer, String name, @Nullable String stamp) {}
@@ -65,8 +65,8 @@ public final class RevertInside extends ListedVerb<RevertInside.Reverted> {
   protected void list(Steps steps, Reverted it) {
     Path file = steps.site().file(it.file);
     steps
-        .undone(null, () -> ReturnFiles.undo(steps.args()))
-        .decided(() ->
+        .onRollback(null, () -> ReturnFiles.undo(steps.args()))
+        .commitPoint(() ->
             steps.group().goesForward(RevertInside::anyHasChanged)
                 && ImageReturn.of(file, it.name, it.stamp) != ImageReturn.WORKED_WITH);
     if (steps.crashed()) {
@@ -95,9 +95,9 @@ public final class RevertInside extends ListedVerb<RevertInside.Reverted> {
     }
   }
 
-  private static boolean anyHasChanged(List<Group.Left> all) throws IOException {
+  private static boolean anyHasChanged(List<IntentGroup.Left> all) throws IOException {
     boolean any = false;
-    for (Group.Left each : all) {
+    for (IntentGroup.Left each : all) {
       ImageReturn reached =
           ImageReturn.of(
               each.site().file(each.args().text("file")),

@@ -6,9 +6,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.journal.Group;
+import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 /// too; else the overlays go. A VM under libvirt is off between its old disks and the new ones, and
 /// any other stands. A verb that means it starts its guest ([RestartLater]). An old layer that a VM
 /// has worked with since stays the disk's.
-public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
+public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   /// @param layer the same as `old`
   /// @param group all disks, as [LiveGroup] has them
   /// @param state the id of the VM state that goes with `keep`
@@ -200,15 +200,15 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
     Path next = steps.file(it.next);
     LiveGroup group = new LiveGroup(context, steps);
     steps
-        .undone(null, () -> group.discardState(it.state))
-        .undone(
+        .onRollback(null, () -> group.discardState(it.state))
+        .onRollback(
             "undo",
             () -> {
               LiveSwitch.requireLeft(next);
               LayerFiles.undo(steps.fence(), next);
             })
-        .undone(null, () -> group.letGo(runners, next, false))
-        .decided(() ->
+        .onRollback(null, () -> group.letGo(runners, next, false))
+        .commitPoint(() ->
             group.switched(() -> happened(group, steps.crashed()))
                 && !group.isWorkedWith(steps.site()));
     if (steps.recovering()) {
@@ -249,7 +249,7 @@ public final class RevertLive extends ListedVerb<RevertLive.Reverted> {
   }
 
   private boolean anyHasNew(LiveGroup group) throws IOException {
-    for (Group.Left each : group.left()) {
+    for (IntentGroup.Left each : group.left()) {
       if (group.isNamed(runners, each.args().text("device"))) {
         return true;
       }

@@ -3,9 +3,9 @@ package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.journal.Group;
+import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 /// A VM carries out its order also when Varve has died. So recovery thaws the guest, waits for the
 /// VM, and looks into the images then: if each has the snapshot, the catalog learns of them, else
 /// it is deleted where it is.
-public final class TakeInside extends ListedVerb<TakeInside.Taken> {
+public final class TakeInside extends StepListOperation<TakeInside.Taken> {
   /// @param vm that changes the images; null while they are at rest
   /// @param state the id of the VM state; null for a snapshot of one disk
   record Taken(
@@ -178,9 +178,9 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
   protected void list(Steps steps, Taken it) {
     ImageOwner image = new ImageOwner(runners, steps.site(), steps.args());
     steps
-        .settled(() -> image.settle(steps.crashed()))
-        .undone(null, () -> discard(steps, it))
-        .undone(
+        .beforeRecovery(() -> image.settle(steps.crashed()))
+        .onRollback(null, () -> discard(steps, it))
+        .onRollback(
             "undo",
             () -> {
               Optional<InternalSnapshot> made = image.find(it.name);
@@ -188,7 +188,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
                 image.delete(made.get());
               }
             })
-        .decided(() ->
+        .commitPoint(() ->
             steps.group().goesForward(all -> steps.crashed() && allHave(all, it.name))
                 && image.find(it.name).isPresent())
         .step(null, () -> complete(steps, it))
@@ -213,7 +213,7 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
 
     Map<UUID, UUID> snapshots = new HashMap<>();
     long taken = 0;
-    for (Group.Left each : steps.group().left()) {
+    for (IntentGroup.Left each : steps.group().left()) {
       DiskRow disk = context.read(tx -> Layers.requireDisk(tx, each.args().id("disk")));
       InternalSnapshot made =
           new ImageOwner(runners, each.site(), each.args()).find(it.name).orElse(null);
@@ -226,8 +226,8 @@ public final class TakeInside extends ListedVerb<TakeInside.Taken> {
     folder.completeAfterCrash(it.state);
   }
 
-  private boolean allHave(List<Group.Left> all, String name) throws IOException {
-    for (Group.Left each : all) {
+  private boolean allHave(List<IntentGroup.Left> all, String name) throws IOException {
+    for (IntentGroup.Left each : all) {
       if (new ImageOwner(runners, each.site(), each.args()).find(name).isEmpty()) {
         return false;
       }

@@ -3,13 +3,13 @@ package io.varve.engine.internal.verb;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.Freezing;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.LayerFreezer;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 /// [io.varve.engine.internal.state.StateFolder].
 ///
 /// An answer of the VM may be lost, so recovery never repeats the order: see [LiveSwitch].
-public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
+public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.Taken> {
   /// @param group all disks, as [LiveGroup] has them
   /// @param state what is kept beside them; null for nothing, and where an older Varve began the
   ///   verb
@@ -321,15 +321,15 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
     LiveGroup group = new LiveGroup(context, steps);
     boolean thaw = steps.crashed() && it.quiesce;
     steps
-        .undone(null, () -> group.discardState(it.state))
-        .undone(
+        .onRollback(null, () -> group.discardState(it.state))
+        .onRollback(
             "undo",
             () -> {
               LiveSwitch.requireLeft(next);
               LayerFiles.undo(steps.fence(), next);
             })
-        .undone(null, () -> group.letGo(runners, next, thaw))
-        .decided(
+        .onRollback(null, () -> group.letGo(runners, next, thaw))
+        .commitPoint(
             () -> group.switched(() -> happened(group, thaw)) && !group.isWorkedWith(steps.site()));
     Path old = steps.file(it.layer);
     if (steps.recovering()) {
@@ -343,7 +343,8 @@ public final class TakeLiveSnapshot extends ListedVerb<TakeLiveSnapshot.Taken> {
       atRest.end(steps, it.atRest(), () -> NewImage.of(next).size());
     } else {
       AtomicLong size = new AtomicLong();
-      steps.stepApart("freeze", () -> size.set(Freezing.freeze(old, it.layer, it.atRest()::label)));
+      steps.parallelStep(
+          "freeze", () -> size.set(LayerFreezer.freeze(old, it.layer, it.atRest()::label)));
       atRest.end(steps, it.atRest(), size::get);
     }
   }

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Recovery asks the old layer: if it says that it is the snapshot, and nobody wrote to it since,
 /// the verb is finished; else the overlay goes, and the layer takes writes as before.
-public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
+public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   /// From the making of the overlay to the change of the old layer's header it takes milliseconds.
   private static final Duration LONGEST_FREEZE = Duration.ofSeconds(5);
 
@@ -203,11 +203,11 @@ public final class TakeSnapshot extends ListedVerb<TakeSnapshot.Taken> {
   @Override
   protected void list(Steps steps, Taken it) {
     steps
-        .undone(null, () -> new LiveGroup(context, steps).discardState(it.state))
+        .onRollback(null, () -> new LiveGroup(context, steps).discardState(it.state))
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
-        .undone("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
-        .undone("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
-        .decided(() -> it.group == null ? isTaken(steps, it) : areTaken(steps));
+        .onRollback("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
+        .onRollback("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
+        .commitPoint(() -> it.group == null ? isTaken(steps, it) : areTaken(steps));
     if (steps.recovering()) {
       // Of several disks, one may not have been frozen yet.
       steps.step(null, () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it::label));

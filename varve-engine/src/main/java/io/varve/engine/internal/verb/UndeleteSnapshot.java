@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -19,7 +19,7 @@ import java.util.function.UnaryOperator;
 
 /// Brings a deleted snapshot back, whose layer waited. Once its file names the snapshot, it is
 /// back.
-public final class UndeleteSnapshot extends ListedVerb<UndeleteSnapshot.Back> {
+public final class UndeleteSnapshot extends StepListOperation<UndeleteSnapshot.Back> {
   record Back(UUID layer, UUID snapshot, String name) {}
 
   public UndeleteSnapshot(Context context, Journal journal) {
@@ -36,7 +36,7 @@ public final class UndeleteSnapshot extends ListedVerb<UndeleteSnapshot.Back> {
     UnaryOperator<VarveIdentity> back =
         own -> own.undeleted().asSnapshot(it.name, it.snapshot, own.frozenEpochMillis());
     steps
-        .decided(() -> steps.says(it.layer, back))
+        .commitPoint(() -> steps.hasIdentity(it.layer, back))
         .relabel("mark", it.layer, back)
         .commit(tx -> named(tx, it.layer, it.snapshot, it.name));
   }

@@ -6,7 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -26,7 +26,7 @@ import java.util.UUID;
 /// catalog. The image stays where it lies, with its compute snapshots.
 ///
 /// Recovery goes on: both steps can be repeated.
-public final class UnregisterImage extends ListedVerb<UnregisterImage.Unregistered> {
+public final class UnregisterImage extends StepListOperation<UnregisterImage.Unregistered> {
   record Unregistered(UUID disk, String file) {}
 
   public UnregisterImage(Context context, Journal journal) {

@@ -7,12 +7,12 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.journal.ListedVerb;
+import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.NewNames;
+import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.NodeRole;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// Deletes a disk in such a way that it can come back for a time: no layer moves or goes. Once the
 /// layer that took its writes has itself as deleted, the disk is gone. Recovery goes on, unless a
 /// VM has worked with the disk since.
-public final class WithdrawDisk extends ListedVerb<WithdrawDisk.Withdrawn> {
+public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn> {
   /// @param stamp of the layer that took its writes
   record Withdrawn(
       UUID disk,
@@ -79,15 +79,15 @@ public final class WithdrawDisk extends ListedVerb<WithdrawDisk.Withdrawn> {
   protected void list(Steps steps, Withdrawn it) {
     Path file = steps.file(it.active);
     steps
-        .undone(null, () -> OldLayer.thaw(file, it.active))
-        .decided(() ->
+        .onRollback(null, () -> OldLayer.thaw(file, it.active))
+        .commitPoint(() ->
             steps.crashed()
                 ? Files.exists(file) && !OldLayer.isUsedSince(file, it.stamp)
-                : steps.says(it.active, it::of))
-        .relabelFree(
+                : steps.hasIdentity(it.active, it::of))
+        .relabelUnlessOpen(
             "mark", it.snapshots, RetireLayer.gone(it.until, it.when), VarveIdentity::undeleted)
         .relabel("withdraw", it.active, it::of)
-        .step(null, () -> NewNames.forget(steps.fence(), it.disk))
+        .step(null, () -> RenameMarkers.forget(steps.fence(), it.disk))
         .commit(tx -> commit(tx, it));
   }
 

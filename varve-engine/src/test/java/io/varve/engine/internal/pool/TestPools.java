@@ -29,7 +29,7 @@ public final class TestPools {
 
   public static void createImage(Path file, long size) throws IOException {
     try (FileStorage storage = FileStorage.create(file, LockMode.NONE)) {
-      NewLayer.of(Qcow2CreateOptions.ofSize(size)).write(storage, null);
+      EmptyLayer.of(Qcow2CreateOptions.ofSize(size)).write(storage, null);
     }
   }
 }

@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks a file before an operation deletes it or a job punches holes in it. A file that fails the
 /// check is kept, because another file may read it; `doctor` reports it.
-public final class Proof {
+public final class DeletePrecondition {
   private final Context context;
   private final PoolSite site;
   private final boolean late;
   private @Nullable UnknownReaders readers;
 
   /// @param late true if the operation's own check for unknown readers is out of date
-  Proof(Context context, PoolSite site, boolean late) {
+  DeletePrecondition(Context context, PoolSite site, boolean late) {
     this.context = context;
     this.site = site;
     this.late = late;
@@ -52,7 +52,8 @@ public final class Proof {
       throws IOException {
     requireUnread(context, site, family);
     Path file = site.file(layer);
-    if (!Files.exists(file) || !new Proof(context, site, false).mayGo(file, layer.id(), false)) {
+    if (!Files.exists(file)
+        || !new DeletePrecondition(context, site, false).mayDelete(file, layer.id(), false)) {
       throw JobWaitException.blocked(
           file + " is not the frozen layer that the metadata lists. Rescan the pool");
     }
@@ -72,7 +73,7 @@ public final class Proof {
   ///
   /// @param active the role that it is expected to have. A layer that was frozen since backs
   ///   another one, and a layer that became active again belongs to a disk
-  boolean mayGo(Path file, UUID layer, boolean active) throws IOException {
+  boolean mayDelete(Path file, UUID layer, boolean active) throws IOException {
     try {
       boolean same =
           LayerFiles.identity(file)

@@ -14,14 +14,14 @@ import java.util.function.UnaryOperator;
 
 /// Freezes a layer that a VM has just switched away from. Its new header and its new mode share one
 /// flush.
-public final class Freezing extends ForwardingStorage {
+public final class LayerFreezer extends ForwardingStorage {
   private final Path file;
   private boolean written;
 
   /// True once the header is being changed. A repair may precede that.
   private boolean last;
 
-  private Freezing(FileStorage open) {
+  private LayerFreezer(FileStorage open) {
     super(open);
     this.file = open.path();
   }
@@ -30,7 +30,7 @@ public final class Freezing extends ForwardingStorage {
   /// After a crash, the mode does not prove that the header is durable.
   public static long freeze(Path file, UUID id, UnaryOperator<VarveIdentity> role)
       throws IOException {
-    Freezing storage = new Freezing(LayerFiles.unfrozen(file, LockMode.FILLER));
+    LayerFreezer storage = new LayerFreezer(LayerFiles.unfrozen(file, LockMode.FILLER));
     return Served.by(
         Qcow2Layer.open(storage, LayerFiles.readWrite().withRequireWhole(true)),
         layer -> {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.journal;
 
+import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.SideMaps;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
@@ -16,18 +16,19 @@ import org.jspecify.annotations.Nullable;
 
 /// Updates the identities in the headers of several layers, and keeps the family's chain index
 /// valid: it is checked once before the updates, and written once after them.
-final class Relabel {
-  private final SideMaps maps;
+final class HeaderUpdate {
+  private final ChainIndexes maps;
   private final PoolSite site;
   private final UUID family;
   private final List<UUID> layers;
   private final boolean mayBeInUse;
   private final List<UUID> changed = new ArrayList<>();
   private int inUse;
-  private SideMaps.@Nullable Change change;
+  private ChainIndexes.@Nullable Change change;
 
   /// @param mayBeInUse skip layers that another process has open
-  Relabel(SideMaps maps, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
+  HeaderUpdate(
+      ChainIndexes maps, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
     this.maps = maps;
     this.site = site;
     this.family = family;
@@ -53,7 +54,7 @@ final class Relabel {
 
   /// Reverts an update, unless the layer is missing.
   void back(UUID layer, UnaryOperator<VarveIdentity> label) throws IOException {
-    if (Proof.isLayer(file(layer), layer)) {
+    if (DeletePrecondition.isLayer(file(layer), layer)) {
       to(layer, label);
     }
   }

@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 /// The new names of disks whose headers cannot all be updated yet, because a VM has the disk open.
 /// Each is a text file in the pool's folder `renamed`, named after the disk's id. It overrides the
 /// headers, and is deleted once they agree.
-public final class NewNames {
+public final class RenameMarkers {
   public static final String FOLDER = "renamed";
 
   private static final int LONGEST = 256;
 
-  private NewNames() {}
+  private RenameMarkers() {}
 
   /// Records a name durably, replacing an earlier one.
   public static void note(Fence fence, UUID disk, String name) throws IOException {

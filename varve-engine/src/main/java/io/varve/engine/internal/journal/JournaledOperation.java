@@ -6,7 +6,7 @@ import java.io.IOException;
 
 /// An operation of several idempotent steps. Its intent is journaled before it touches a file, and
 /// its last transaction deletes the intent.
-public interface JournaledVerb {
+public interface JournaledOperation {
   /// The name that the journal stores.
   String name();
 

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A list of records is stored as its size, and each element's components with a prefix: `disks=2`,
 /// `d0.name` and `d1.name`.
-final class Fields {
+final class IntentCodec {
   private static final ClassValue<RecordComponent[]> COMPONENTS =
       new ClassValue<>() {
         @Override
@@ -33,7 +33,7 @@ final class Fields {
         }
       };
 
-  private Fields() {}
+  private IntentCodec() {}
 
   static Args write(Record record) {
     return write(record, "", new Args());

@@ -13,15 +13,15 @@ import java.util.function.Function;
 /// An operation that is a list of [Steps]. The list is computed from the intent's record, both to
 /// run the operation and to recover it, and is never stored.
 ///
-/// @param <I> that record; [Fields] defines what it may contain
-public abstract class ListedVerb<I extends Record> implements JournaledVerb {
+/// @param <I> that record; [IntentCodec] defines what it may contain
+public abstract class StepListOperation<I extends Record> implements JournaledOperation {
   protected final Context context;
   protected final Journal journal;
   private final String name;
   private final Class<I> type;
 
   /// @param name the name that the journal stores
-  protected ListedVerb(String name, Class<I> type, Context context, Journal journal) {
+  protected StepListOperation(String name, Class<I> type, Context context, Journal journal) {
     this.name = name;
     this.type = type;
     this.context = context;
@@ -35,11 +35,11 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
 
   /// This operation under the name that it has for several disks. An older release refuses that
   /// name instead of completing only some of the disks.
-  public final JournaledVerb together() {
+  public final JournaledOperation together() {
     return new Together(this);
   }
 
-  private record Together(JournaledVerb verb) implements JournaledVerb {
+  private record Together(JournaledOperation verb) implements JournaledOperation {
     @Override
     public String name() {
       return verb.name() + "-together";
@@ -77,12 +77,15 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
   /// @param as this operation, or [#together]
   /// @param first adds the common steps, which precede those of each disk
   protected final List<Steps> runAll(
-      JournaledVerb as, List<Journal.Part> parts, Consumer<Steps> first) throws IOException {
+      JournaledOperation as, List<Journal.Part> parts, Consumer<Steps> first) throws IOException {
     return run(as, parts, this::read, first);
   }
 
   private List<Steps> run(
-      JournaledVerb as, List<Journal.Part> parts, Function<Intent, I> what, Consumer<Steps> first)
+      JournaledOperation as,
+      List<Journal.Part> parts,
+      Function<Intent, I> what,
+      Consumer<Steps> first)
       throws IOException {
     return journal.run(
         as,
@@ -113,11 +116,11 @@ public abstract class ListedVerb<I extends Record> implements JournaledVerb {
 
   /// Encodes the record for the journal.
   protected final Args args(I it) {
-    return Fields.write(it);
+    return IntentCodec.write(it);
   }
 
   private I read(Intent intent) {
-    return Fields.read(type, intent.args());
+    return IntentCodec.read(type, intent.args());
   }
 
   @Override

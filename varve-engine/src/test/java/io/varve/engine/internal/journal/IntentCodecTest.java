@@ -10,7 +10,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-final class FieldsTest {
+final class IntentCodecTest {
   private record All(
       UUID id,
       @Nullable UUID other,
@@ -25,8 +25,8 @@ final class FieldsTest {
   void givesBackWhatWasPutIn() {
     UUID id = new UUID(1, 2);
     All all = new All(id, null, "a b=%\n", true, 7, List.of(id, id), List.of(), "c");
-    Args args = Args.decode(Fields.write(all).encode());
-    assertThat(Fields.read(All.class, args)).isEqualTo(all);
+    Args args = Args.decode(IntentCodec.write(all).encode());
+    assertThat(IntentCodec.read(All.class, args)).isEqualTo(all);
     assertThat(args.text("clone")).isEqualTo("c");
   }
 
@@ -41,21 +41,21 @@ final class FieldsTest {
         new Several(
             List.of(new Item(Path.of("/a"), "raw"), new Item(Path.of("b"), null)), List.of());
     Args args = Args.decode("files=2\nf0.source=%2Fa\nf0.format=raw\nf1.source=b\nids=\n");
-    assertThat(Fields.read(Several.class, args)).isEqualTo(all);
-    assertThat(Fields.write(all).encode()).isEqualTo(args.encode());
+    assertThat(IntentCodec.read(Several.class, args)).isEqualTo(all);
+    assertThat(IntentCodec.write(all).encode()).isEqualTo(args.encode());
   }
 
   @Test
   void whatAnOlderVersionDidNotWriteIsNothing() {
     Args args = Args.decode("id=" + new UUID(1, 2) + "\nname=n\nids=\nnames=a b\nclone=c\n");
-    assertThat(Fields.read(All.class, args))
+    assertThat(IntentCodec.read(All.class, args))
         .isEqualTo(new All(new UUID(1, 2), null, "n", false, 0, List.of(), List.of("a", "b"), "c"));
   }
 
   @Test
   void refusesToGuess() {
     assertThatIllegalStateException()
-        .isThrownBy(() -> Fields.read(All.class, Args.decode("name=n\n")))
+        .isThrownBy(() -> IntentCodec.read(All.class, Args.decode("name=n\n")))
         .withMessageContaining("no id");
   }
 }

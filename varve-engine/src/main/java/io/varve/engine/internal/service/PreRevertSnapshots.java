@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
 
 /// What disks were before a revert that keeps it under no name. Where the pool keeps deleted
 /// snapshots for a time, it can come back for that time too: as a snapshot that was deleted.
-final class Abandoned {
+final class PreRevertSnapshots {
   private static final String NAME = "before-revert-";
 
   private final Parts parts;
   private final FreeNames names;
 
-  Abandoned(Parts parts) {
+  PreRevertSnapshots(Parts parts) {
     this.parts = parts;
     this.names = new FreeNames(parts.context());
   }

@@ -12,7 +12,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps the chain indexes of a pool up to date (docs/format/side-file.md). They are only a cache,
@@ -20,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// its record.
 ///
 /// Methods that write need the family's exclusive lock, except [#catchUp].
-public final class SideMaps {
+public final class ChainIndexes {
   /// Shorter chains are opened layer by layer, which is cheap and takes QEMU's locks on all of
   /// them.
   public static final int LEAST_DEPTH = 32;
@@ -28,10 +27,9 @@ public final class SideMaps {
   /// The most pages that a snapshot writes, about 10 MiB; see [FamilyMapWriter#keep].
   private static final long MOST_PAGES = 2048;
 
-
   private final Context context;
 
-  public SideMaps(Context context) {
+  public ChainIndexes(Context context) {
     this.context = context;
   }
 
@@ -76,7 +74,7 @@ public final class SideMaps {
   /// chain. Several threads of an operation may call this.
   public void frozen(PoolSite site, UUID family, UUID layer, @Nullable UUID parent) {
     // Disks of one operation may be in one family, whose index has one writer at a time.
- synchronized (Fence.of(site, family)) {
+    synchronized (Fence.of(site, family)) {
       write(site, family, writer -> writer.add(layer, parent, MOST_PAGES));
     }
   }
@@ -139,7 +137,7 @@ public final class SideMaps {
   /// A change to frozen layers.
   ///
   /// @param known the layers whose records were valid when it began
-  public record Change(SideMaps maps, PoolSite site, UUID family, Set<UUID> known) {
+  public record Change(ChainIndexes maps, PoolSite site, UUID family, Set<UUID> known) {
     /// The header or the permissions of a layer were changed.
     public void touched(UUID layer) {
       touched(List.of(layer));

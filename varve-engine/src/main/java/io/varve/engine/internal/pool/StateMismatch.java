@@ -14,8 +14,8 @@ import java.nio.file.Path;
 /// Detects a file that contains a different state than its row records. A pool and its copy share
 /// the id of an active layer, and each may freeze that layer at a different time. A delete that
 /// relies on the metadata of one must not destroy the state of the other.
-public final class OtherState {
-  private OtherState() {}
+public final class StateMismatch {
+  private StateMismatch() {}
 
   /// Returns true if the row is of a frozen layer, and the header is active or of another snapshot.
   public static boolean is(LayerRow row, VarveIdentity header) {

@@ -13,7 +13,7 @@ import java.util.List;
 /// The intents of one operation on several disks, which share a `group` argument. The decision to
 /// complete or roll back is recorded in all of them before the first disk is recovered. That disk
 /// may be used, merged or deleted before the others, and its files are no evidence then.
-public final class Group {
+public final class IntentGroup {
   private static final String FORWARD = "switched";
 
   /// The key that some operations of the first release used.
@@ -37,7 +37,7 @@ public final class Group {
   private final Context context;
   private final Intent intent;
 
-  Group(Context context, Intent intent) {
+  IntentGroup(Context context, Intent intent) {
     this.context = context;
     this.intent = intent;
   }

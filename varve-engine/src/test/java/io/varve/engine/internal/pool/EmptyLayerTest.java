@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 
-class NewLayerTest {
+class EmptyLayerTest {
 
   @SeededTest(1)
   void anOverlayHasNothingOfThoseBeforeIt(RandomGenerator random) throws IOException {
@@ -31,7 +31,7 @@ class NewLayerTest {
       Qcow2Create.create(expected, options);
 
       MemoryStorage made = new MemoryStorage("made");
-      NewLayer.of(options).write(made, null);
+      EmptyLayer.of(options).write(made, null);
       assertThat(made.toByteArray()).isEqualTo(expected.toByteArray());
     }
   }

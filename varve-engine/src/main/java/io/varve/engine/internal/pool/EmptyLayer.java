@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The content of an empty layer, laid out once in memory and written for any number of layers that
 /// differ only in their identity. An unpublished file needs no flushes between its parts.
-public final class NewLayer {
+public final class EmptyLayer {
   /// The smallest unit that file systems allocate.
   private static final int BLOCK = 4096;
 
@@ -29,7 +29,7 @@ public final class NewLayer {
   private static final int MOST_SHAPES = 32;
 
   /// Cached layouts of overlays, by [#shape].
-  private static final Map<List<Object>, NewLayer> OVERLAYS = new ConcurrentHashMap<>();
+  private static final Map<List<Object>, EmptyLayer> OVERLAYS = new ConcurrentHashMap<>();
 
   /// A non-zero range of the file.
   private record Piece(long position, ByteBuffer bytes) {}
@@ -38,13 +38,13 @@ public final class NewLayer {
   private final List<Piece> tables;
   private final long length;
 
-  private NewLayer(HeaderArea header, List<Piece> tables, long length) {
+  private EmptyLayer(HeaderArea header, List<Piece> tables, long length) {
     this.header = header;
     this.tables = tables;
     this.length = length;
   }
 
-  public static NewLayer of(Qcow2CreateOptions options) throws IOException {
+  public static EmptyLayer of(Qcow2CreateOptions options) throws IOException {
     BackingReference backing = options.backing();
     VarveIdentity own = options.identity();
     if (backing == null
@@ -54,7 +54,7 @@ public final class NewLayer {
       return layOut(options);
     }
     List<Object> shape = shape(options);
-    NewLayer like = OVERLAYS.get(shape);
+    EmptyLayer like = OVERLAYS.get(shape);
     if (like == null) {
       like = layOut(options);
       if (OVERLAYS.size() >= MOST_SHAPES) {
@@ -63,7 +63,7 @@ public final class NewLayer {
       OVERLAYS.put(shape, like);
     }
     HeaderArea header = like.header.withBacking(backing.name(), backing.format()).withIdentity(own);
-    return new NewLayer(header, like.tables, like.length);
+    return new EmptyLayer(header, like.tables, like.length);
   }
 
   /// All options of a plain overlay except its backing file and identity.
@@ -81,7 +81,7 @@ public final class NewLayer {
         o.tables());
   }
 
-  private static NewLayer layOut(Qcow2CreateOptions options) throws IOException {
+  private static EmptyLayer layOut(Qcow2CreateOptions options) throws IOException {
     MemoryStorage image = new MemoryStorage("new layer");
     Qcow2Create.create(image, options);
     ByteBuffer first = ByteBuffer.allocate(1 << options.clusterBits());
@@ -94,7 +94,7 @@ public final class NewLayer {
       image.read(data.position(), ByteBuffer.wrap(bytes));
       addFilled(tables, data.position(), bytes);
     }
-    return new NewLayer(HeaderArea.parse(first.flip()), tables, image.size());
+    return new EmptyLayer(HeaderArea.parse(first.flip()), tables, image.size());
   }
 
   /// The bytes that each file allocates, with one block for the header.

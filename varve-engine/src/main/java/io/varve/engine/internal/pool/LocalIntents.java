@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 /// The home's record of the intents that it started and that refer to files outside the pool, or to
 /// VMs. A pool's metadata is untrusted and could name any file on this host, so recovery takes such
 /// arguments only from here.
-public final class OwnIntents {
+public final class LocalIntents {
   private final Path folder;
   private final Path empty;
 
-  public OwnIntents(Path home) {
+  public LocalIntents(Path home) {
     this.folder = home.resolve("intents");
     this.empty = folder.resolve("empty");
   }
