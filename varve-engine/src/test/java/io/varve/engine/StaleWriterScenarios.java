@@ -128,12 +128,12 @@ final class StaleWriterScenarios {
 
   private static void jobs(List<Scenario> all) {
     add(all, "merge down", p -> p.merge(6, 1).job());
-    add(all, "merge up", p -> p.merge(2, 1).overwrite().job());
+    add(all, "merge up", p -> p.merge(3, 1).overwrite().job());
     add(
         all,
         "flatten",
         p -> {
-          p.clones("b").varve.clones().flatten(at("b"));
+          p.clones("b").write("b", 1, 1, 3).varve.clones().flatten(at("b"));
           return p.job();
         });
     add(
@@ -141,7 +141,12 @@ final class StaleWriterScenarios {
         "reclaim",
         p -> {
           p.clones("b", "c").varve.disks().delete(at("a"), true);
-          p.write("b", 0, 2, 3).write("c", 0, 3, 4).varve.pools().compact(POOL, false);
+          p.write("b", 0, 1, 3)
+              .write("b", 2, 1, 3)
+              .write("c", 0, 3, 4)
+              .varve
+              .pools()
+              .compact(POOL, false);
           return p.job();
         });
     add(
@@ -305,7 +310,8 @@ final class StaleWriterScenarios {
   /// Queues the merge of a deleted snapshot with the active layer. The larger of the two stays.
   private StaleWriterScenarios merge(int blocksBelow, int blocksAbove) {
     take(disk("a").write("a", 0, blocksBelow, 1).varve, "a", "s");
-    write("a", 1, blocksAbove, 2).varve.snapshots().delete(at("a@s"));
+    // Two separate ranges, so that the copy has a middle.
+    write("a", 1, blocksAbove, 2).write("a", 7, 1, 2).varve.snapshots().delete(at("a@s"));
     return this;
   }
 

@@ -11,6 +11,7 @@ import io.varve.engine.StaleWriterScenarios.Scenario;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKind;
@@ -56,7 +57,6 @@ class StaleWriterTest {
   Stream<DynamicTest> aProcessThatLostItsLocksChangesNothing() {
     return Stream.concat(
         StaleWriterScenarios.all().stream()
-            .filter(each -> each.name().matches(System.getProperty("only", ".*")))
             .map(each -> DynamicTest.dynamicTest(each.name(), () -> suspendEverywhere(each))),
         Stream.of(DynamicTest.dynamicTest("all operations and jobs", this::assertAllCovered)));
   }
@@ -86,7 +86,6 @@ class StaleWriterTest {
             e);
       }
     }
-    System.out.println("POS " + scenario + " " + positions.size());
   }
 
   /// A position of an undisturbed run, with the files as they are there.
@@ -154,11 +153,12 @@ class StaleWriterTest {
     }
 
     @Override
-    public void progress(String phase, long done, long total) {
-      if (positions == suspendAt && done > 0) {
+    public synchronized void progress(String phase, long done, long total) {
+      if (positions == suspendAt && done > 0 && done < total) {
         suspendedCopies.add(phase);
       }
       unchecked("progress of " + phase);
+      steps++;
     }
 
     @Override
@@ -297,10 +297,11 @@ class StaleWriterTest {
       return ByteBuffer.wrap(after);
     }
 
+    /// The eviction is a crash for the layers that were open, and may leak clusters.
     private void assertHealthy() {
       for (String name : contents.pools()) {
         assertThat(bed.varve.upkeep().doctor(name, new DoctorSpec(false, true)).ailments())
-            .isEmpty();
+            .allMatch(found -> found.kind() == DoctorReport.Kind.LEAKS);
       }
     }
 

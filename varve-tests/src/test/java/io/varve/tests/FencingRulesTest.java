@@ -22,8 +22,30 @@ class FencingRulesTest {
           .withImportOption(location -> !location.contains("/test/"))
           .importPackages("io.varve.engine");
 
-  /// These change only files in the home, in the server's directory, or at paths that a user gave.
-  private static final Set<String> OUTSIDE_POOLS = Set.of("AtomicFile");
+  /// These bypass the fence only for files in the home, in the server's directory, of a VM, or at
+  /// paths that a user gave.
+  private static final Set<String> OUTSIDE_POOLS =
+      Set.of(
+          "AtomicFile",
+          "AttachmentMigration",
+          "DiskWriters",
+          "ExportConfig",
+          "FollowFiles",
+          "FreezeNote",
+          "ImageFiles",
+          "LegacyDisk",
+          "LocalIntents",
+          "LogCache",
+          "OpenLogs",
+          "PoolMigration",
+          "ReturnFiles",
+          "StoredLooks",
+          "UpkeepFileMigration",
+          "VmClones",
+          "VmConnections",
+          "VmDeletes",
+          "VmRegistry",
+          "WriteCopy");
 
   @Test
   void onlyTheFenceRenamesLinksOrDeletes() {
@@ -51,6 +73,8 @@ class FencingRulesTest {
             "Fence",
             // Scratch images in a work folder.
             "IoProbe",
+            // Locks the log through its own descriptor, and LogWriter then enters its fence.
+            "LogFile",
             // Locks the active layer, and passes it to Fence.confirmOpened.
             "OpenChain",
             // Never writes to the lock file.

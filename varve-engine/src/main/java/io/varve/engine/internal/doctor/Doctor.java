@@ -134,9 +134,14 @@ public final class Doctor {
         }
       }
     }
-    new PoolFile(site.row().id(), site.row().name(), extended)
-        .withBooks(parts.context().rows().hadLog(site))
-        .write(site.root());
+    PoolFile file =
+        new PoolFile(site.row().id(), site.row().name(), extended)
+            .withBooks(parts.context().rows().hadLog(site));
+    parts
+        .context()
+        .locks()
+        .withAnyFence(
+            site, fence -> fence.write(site.root().resolve(PoolFile.FILE_NAME), file.bytes()));
   }
 
   private void depth() {

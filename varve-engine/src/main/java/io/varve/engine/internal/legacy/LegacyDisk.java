@@ -166,9 +166,9 @@ final class LegacyDisk {
     ChainOptions options =
         ChainOptions.readWrite(site.gate())
             .withMaxDepth(Layers.MAX_DEPTH)
-            .withOpenLayers(Layers.MAX_DEPTH);
+            .withOpenLayers(Layers.MAX_DEPTH)
+            .withWrap(Fence::confirmOpened);
     try (Chain chain = Chain.open(layer, LayerFormat.QCOW2, options)) {
-      Fence.confirmHeld();
       WriteCopy.writeInto(chain, copy, start);
     }
   }

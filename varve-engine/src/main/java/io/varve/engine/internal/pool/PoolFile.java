@@ -3,7 +3,6 @@ package io.varve.engine.internal.pool;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.StoreReserve;
 import io.varve.ffi.Fd;
 import io.varve.ffi.OpenFlag;
@@ -95,13 +94,7 @@ public record PoolFile(
     return version == VERSION;
   }
 
-  /// Creates the file in a directory that is not a pool yet, and so has no locks.
-  public void write(Path folder) throws IOException {
-    Path file = folder.resolve(FILE_NAME);
-    AtomicFile.singleWriter(file).preparedBy(made -> Ownership.inherit(file, made)).write(text());
-  }
-
-  /// The content of the file, for replacing it through a fence.
+  /// The content of the file, for writing it through a fence.
   public byte[] bytes() {
     return text().getBytes(StandardCharsets.UTF_8);
   }

@@ -83,7 +83,13 @@ final class PoolsImpl implements Pools {
       }
       PoolRow row = new PoolRow(id, spec.name(), real(path), spec.kind(), spec.profile(), 0);
       if (spec.kind() == PoolKind.VIRTUAL) {
-        new PoolFile(id, spec.name(), spec.extendedL2()).write(path);
+        PoolFile file = new PoolFile(id, spec.name(), spec.extendedL2());
+        parts
+            .context()
+            .locks()
+            .withAnyFence(
+                new PoolSite(row),
+                fence -> fence.write(path.resolve(PoolFile.FILE_NAME), file.bytes()));
       }
       parts.context().write(tx -> tx.insert(row));
       return views.view(row, true);

@@ -198,8 +198,8 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
     List<UUID> gone = fate.doomed.stream().map(LayerRow::id).toList();
     steps
         .step(null, () -> RenameMarkers.forget(steps.fence(), it.disk))
-        .commit(tx -> commit(tx, it.disk, fate))
-        .lost(gone);
+        .lost(gone)
+        .commit(tx -> commit(tx, it.disk, fate));
   }
 
   private static void unlink(Steps steps, Fate fate, Predicate<LayerRow> which) {

@@ -3,6 +3,7 @@ package io.varve.engine.internal.metadata;
 
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.Rows;
+import io.varve.engine.internal.pool.TestPools;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +20,8 @@ public final class OldPools {
     LogState state = format.decode(null, LogFile.read(log, null), _ -> {});
     Files.write(
         log, format.whole(state.tables(), LogFormat.LEGACY, state.last().number() + 1).bytes());
-    new PoolFile(file.id(), file.name(), file.extendedL2(), 2, file.reserve()).write(folder);
+    TestPools.write(
+        new PoolFile(file.id(), file.name(), file.extendedL2(), 2, file.reserve()), folder);
     for (Path home : homes) {
       Files.deleteIfExists(home.resolve("migrated").resolve(file.id().toString()));
     }

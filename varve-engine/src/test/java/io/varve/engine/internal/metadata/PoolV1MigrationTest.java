@@ -14,6 +14,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
@@ -38,7 +39,7 @@ class PoolV1MigrationTest {
   @BeforeEach
   void begin() throws IOException {
     folder = Files.createDirectories(root.resolve("pool/layers")).getParent();
-    new PoolFile(POOL, "p", true).withBooks(false).write(folder);
+    TestPools.write(new PoolFile(POOL, "p", true).withBooks(false), folder);
     row = new PoolRow(POOL, "p", folder.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0);
   }
 
@@ -87,7 +88,7 @@ class PoolV1MigrationTest {
   @Test
   void aRestoredPoolFileDoesNotDiscardTheLog() throws IOException {
     takeOver("ann");
-    PoolFile.read(folder).withBooks(false).write(folder);
+    TestPools.write(PoolFile.read(folder).withBooks(false), folder);
     assertThat(takeOver("ben")).isTrue();
     assertThat(disks()).containsExactly("ann");
   }

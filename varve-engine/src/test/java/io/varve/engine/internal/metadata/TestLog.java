@@ -10,6 +10,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import java.io.IOException;
@@ -42,7 +43,7 @@ final class TestLog {
 
   static TestLog create(Path folder, UUID pool) throws IOException {
     Files.createDirectories(folder.resolve(PoolSite.LAYERS));
-    new PoolFile(pool, "p", true).write(folder);
+    TestPools.write(new PoolFile(pool, "p", true), folder);
     PoolLocks.prepare(folder);
     TestLog created = new TestLog(folder, pool);
     created.locks.withAnyFence(

@@ -22,11 +22,11 @@ final class PoolFileTest {
   void readsWhatItWrote() throws IOException {
     PoolFile file = new PoolFile(new UUID(3, 4), "main", false);
     assertThat(PoolFile.isIn(folder)).isFalse();
-    file.write(folder);
+    TestPools.write(file, folder);
     assertThat(PoolFile.isIn(folder)).isTrue();
     assertThat(PoolFile.read(folder)).isEqualTo(file);
     PoolFile careful = file.withReserve(new StoreReserve(100, 20L << 30));
-    careful.write(folder);
+    TestPools.write(careful, folder);
     assertThat(PoolFile.read(folder)).isEqualTo(careful);
     assertThat(folder).isDirectoryNotContaining(p -> p.toString().endsWith(".new"));
   }
@@ -35,7 +35,7 @@ final class PoolFileTest {
   void takesThePlaceOfWhatAKilledProgramLeft() throws IOException {
     Path elsewhere = folder.resolve("elsewhere");
     Files.createSymbolicLink(folder.resolve(PoolFile.FILE_NAME + ".new"), elsewhere);
-    new PoolFile(new UUID(3, 4), "main", true).write(folder);
+    TestPools.write(new PoolFile(new UUID(3, 4), "main", true), folder);
 
     assertThat(elsewhere).doesNotExist();
     assertThat(folder.resolve(PoolFile.FILE_NAME)).isRegularFile();
@@ -44,7 +44,7 @@ final class PoolFileTest {
   @Test
   void leavesNothingBehindWhereItCannotBeWritten() throws IOException {
     Files.createDirectories(folder.resolve(PoolFile.FILE_NAME).resolve("in the way"));
-    assertThatThrownBy(() -> new PoolFile(new UUID(3, 4), "main", true).write(folder))
+    assertThatThrownBy(() -> TestPools.write(new PoolFile(new UUID(3, 4), "main", true), folder))
         .isInstanceOf(IOException.class);
     assertThat(folder).isDirectoryNotContaining(p -> p.toString().endsWith(".new"));
   }

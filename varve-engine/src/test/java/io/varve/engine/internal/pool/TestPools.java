@@ -27,6 +27,12 @@ public final class TestPools {
     return new PoolLocks(EngineConfig.of(home, new MemoryCatalog()));
   }
 
+  public static void write(PoolFile file, Path root) throws IOException {
+    locks(root)
+        .withAnyFence(
+            site(root), fence -> fence.write(root.resolve(PoolFile.FILE_NAME), file.bytes()));
+  }
+
   public static void createImage(Path file, long size) throws IOException {
     try (FileStorage storage = FileStorage.create(file, LockMode.NONE)) {
       EmptyLayer.of(Qcow2CreateOptions.ofSize(size)).write(storage, null);

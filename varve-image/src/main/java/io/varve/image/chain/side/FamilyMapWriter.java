@@ -217,10 +217,10 @@ public final class FamilyMapWriter implements Closeable {
     }
   }
 
-  /// True if all that is kept is about layers that are no more.
+  /// True if no existing layer is indexed. An interrupted [#drop] may have left a file.
   public boolean obsolete() {
     SideFiles at = files;
-    return at != null && at.liveRecords() == 0;
+    return at == null || at.liveRecords() == 0;
   }
 
   /// True if most of what is kept is about layers that are no more.
