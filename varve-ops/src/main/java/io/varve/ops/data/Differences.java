@@ -46,7 +46,7 @@ final class Differences {
     long skip = DiskMaps.bounded("offset", request.offset(), 0, 0, Integer.MAX_VALUE);
     int limit = DiskMaps.bounded("limit", request.limit(), Integer.MAX_VALUE, 0, Integer.MAX_VALUE);
     DiskAddress first = Addresses.of(request.pool(), request.disk(), request.snapshot());
-    States states = states(context.varve(), first, request.to(), request.full());
+    States states = states(context, first, request.to(), request.full());
     List<ChangedRange> ranges = new ArrayList<>();
     long[] seen = {0};
     DiffView view =
@@ -72,7 +72,7 @@ final class Differences {
     Varve varve = context.varve();
     States states =
         states(
-            varve,
+            context,
             Addresses.of(request.pool(), request.disk(), request.snapshot()),
             request.to(),
             false);
@@ -109,7 +109,7 @@ final class Differences {
       throw ApiException.usage("`full` takes only one state", "leave '" + request.to() + "' out");
     }
     DiskAddress first = Addresses.of(request.pool(), request.disk(), request.snapshot());
-    States states = states(context.varve(), first, request.to(), request.full());
+    States states = states(context, first, request.to(), request.full());
     Diffs diffs = context.varve().diffs();
     // An HTTP response cannot become an error once it has begun, so refuse now what can be refused.
     if (context.caller().channel() != Channel.COMMAND) {
@@ -150,7 +150,19 @@ final class Differences {
         view.to());
   }
 
-  private static States states(Varve varve, DiskAddress first, @Nullable String to, boolean full) {
+  private static States states(
+      OperationContext context, DiskAddress first, @Nullable String to, boolean full) {
+    States states = resolve(context.varve(), first, to, full);
+    DiskAddress from = states.from();
+    // Reading a disk that a VM writes to takes a temporary snapshot, and a viewer changes nothing.
+    if (states.to().snapshot() == null || (from != null && from.snapshot() == null)) {
+      Authorization.require(
+          context.caller(), Permission.OPERATE, "comparing a disk's current state");
+    }
+    return states;
+  }
+
+  private static States resolve(Varve varve, DiskAddress first, @Nullable String to, boolean full) {
     if (full) {
       return new States(null, first);
     }

@@ -114,12 +114,12 @@ class DataHandlersTest {
   void changesAreMappedAndPaged() {
     ChangeMap map =
         bed.call(
-            VIEWER,
+            OPERATOR,
             DataOperations.MAP_CHANGES,
             new MapChanges("p", "a", "old", "a", null, null, 4));
     ChangeList page =
         bed.call(
-            VIEWER,
+            OPERATOR,
             DataOperations.LIST_CHANGES,
             new ListChanges("p", "a", "old", "a", false, false, 5, 1));
 
@@ -135,6 +135,11 @@ class DataHandlersTest {
     String file = Files.writeString(folder.resolve("in"), "x").toString();
     List<Runnable> forbidden =
         List.of(
+            () ->
+                bed.call(
+                    VIEWER,
+                    DataOperations.MAP_CHANGES,
+                    new MapChanges("p", "a", "old", "a", null, null, 4)),
             () -> bed.call(VIEWER, DataOperations.READ, new ReadDisk("p", "a", null, 0, 1)),
             () ->
                 bed.call(
