@@ -20,5 +20,6 @@ public enum AttentionKind {
   /// A disk's backing chain is close to a limit of libvirt or QEMU, or above the pool's.
   CHAIN_NEAR_LIMIT,
   /// A pool has jobs that have been unfinished for more than an hour.
-  MERGE_BACKLOG
+  MERGE_BACKLOG,
+  FORGOTTEN_SNAPSHOTS
 }

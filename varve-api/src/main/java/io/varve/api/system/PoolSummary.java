@@ -16,5 +16,10 @@ public record PoolSummary(
     @Doc("Capacity of its file system, if known.") @Nullable Long totalBytes,
     @Doc("Data that only snapshots hold; null if it is unknown or was not requested.")
         @Nullable Long snapshotBytes,
+    @Doc(
+            "The space that its disks have gained per day, over the past week and from their"
+                + " snapshots. Deletes are not subtracted. Null if it is unknown or was not"
+                + " requested.")
+        @Nullable Long writtenBytesPerDay,
     @Doc("Data that unfinished jobs have yet to move.") long mergeBacklogBytes,
     @Doc("Why it cannot be used now.") @Nullable String problem) {}

@@ -21,6 +21,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
 import io.varve.image.words.ShellWord;
@@ -38,6 +39,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Finds what an administrator should look at, each item with its fix.
 final class Attention {
@@ -61,10 +63,14 @@ final class Attention {
     this.inventory = inventory;
   }
 
-  List<AttentionItem> items(List<PoolSummary> pools) {
+  /// @param history null to leave out forgotten snapshots
+  List<AttentionItem> items(List<PoolSummary> pools, @Nullable SnapshotHistory history) {
     Varve varve = context.varve();
     pools.forEach(this::pool);
     disks();
+    if (history != null) {
+      inventory.disks().values().forEach(disk -> forgotten(disk, history.forgotten(disk)));
+    }
     inventory.vms().forEach(this::vm);
     inventory.jobs().forEach(this::job);
     inventory.replicas().values().forEach(replicas -> replicas.forEach(this::replica));
@@ -147,6 +153,21 @@ final class Attention {
             "it has %d layers; %s".formatted(disk.depth(), limit),
             manual("Delete snapshots that are not needed: varve snapshot list " + disk.address()));
       }
+    }
+  }
+
+  private void forgotten(DiskView disk, List<SnapshotView> snapshots) {
+    if (!snapshots.isEmpty()) {
+      add(
+          AttentionKind.FORGOTTEN_SNAPSHOTS,
+          SubjectKind.DISK,
+          disk.address(),
+          "%s older than %d days, without a schedule, expiry, hold or clone; the oldest is %s"
+              .formatted(
+                  Count.of(snapshots.size(), "snapshot"),
+                  SnapshotHistory.FORGOTTEN_AFTER.toDays(),
+                  snapshots.getFirst().name()),
+          manual("Delete or hold them: varve snapshot list " + disk.address()));
     }
   }
 

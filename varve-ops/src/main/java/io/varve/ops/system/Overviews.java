@@ -12,7 +12,6 @@ import io.varve.api.system.SubjectKind;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
-import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolView;
@@ -42,11 +41,13 @@ import org.jspecify.annotations.Nullable;
 public final class Overviews {
   private final OperationContext context;
   private final Inventory inventory;
+  private final SnapshotHistory history;
   private final boolean withSpace;
 
   private Overviews(OperationContext context, boolean withSpace) {
     this.context = context;
     this.inventory = Inventory.read(context, withSpace);
+    this.history = new SnapshotHistory(context, inventory.time());
     this.withSpace = withSpace;
   }
 
@@ -59,7 +60,8 @@ public final class Overviews {
         overview.inventory.time(),
         pools,
         page.items().stream().map(Supplier::get).toList(),
-        new Attention(context, overview.inventory).items(pools),
+        new Attention(context, overview.inventory)
+            .items(pools, overview.withSpace ? overview.history : null),
         page.total());
   }
 
@@ -83,10 +85,19 @@ public final class Overviews {
               measured ? folder.getUsableSpace() : null,
               measured ? folder.getTotalSpace() : null,
               own.size() == pool.disks() ? held(own) : null,
+              withSpace ? writtenPerDay(own) : null,
               backlog.getOrDefault(pool.name(), 0L),
               pool.problem()));
     }
     return summaries;
+  }
+
+  private @Nullable Long writtenPerDay(List<String> disks) {
+    return disks.stream()
+        .map(disk -> history.bytesPerDay(Objects.requireNonNull(inventory.disks().get(disk))))
+        .filter(Objects::nonNull)
+        .reduce(Long::sum)
+        .orElse(null);
   }
 
   private @Nullable Long held(List<String> disks) {
@@ -136,14 +147,7 @@ public final class Overviews {
 
   private OverviewRow row(DiskView disk) {
     List<String> addresses = List.of(disk.address());
-    List<SnapshotView> snapshots =
-        disk.snapshots() == 0
-            ? List.of()
-            : Inventory.attempt(
-                context,
-                "the snapshots of " + disk.address(),
-                () -> context.varve().snapshots().list(DiskAddress.disk(disk.pool(), disk.name())),
-                List.of());
+    List<SnapshotView> snapshots = history.of(disk);
     return new OverviewRow(
         SubjectKind.DISK,
         disk.address(),
