@@ -74,6 +74,9 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.session to
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.api.snapshot to
       io.varve.cli,
       io.varve.ops,

@@ -23,6 +23,8 @@ module io.varve.server {
       io.varve.cli;
   exports io.varve.server.client to
       io.varve.cli;
+  exports io.varve.server.console to
+      io.varve.cli;
   exports io.varve.server.disk to
       io.varve.cli;
   exports io.varve.server.metrics to

@@ -13,5 +13,7 @@ public enum Channel {
   NETWORK,
 
   /// A schedule.
-  SCHEDULE
+  SCHEDULE,
+  /// The console, with a login from `varve console`.
+  CONSOLE
 }

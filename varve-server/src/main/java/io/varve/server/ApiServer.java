@@ -13,7 +13,9 @@ import io.varve.server.api.WriterHandlers;
 import io.varve.server.auth.Authenticator;
 import io.varve.server.auth.TokenAuthenticator;
 import io.varve.server.client.ServeLink;
+import io.varve.server.console.ConsoleService;
 import io.varve.server.disk.DiskService;
+import io.varve.server.http.HttpHandler;
 import io.varve.server.http.HttpLimits;
 import io.varve.server.http.HttpListener;
 import io.varve.server.http.ListeningSocket;
@@ -44,6 +46,7 @@ final class ApiServer implements Closeable {
   private final List<HttpListener> listeners = new ArrayList<>();
   private @Nullable ListeningSocket local;
   private @Nullable TrackedRequests tracked;
+  private @Nullable ConsoleService console;
   private @Nullable URI url;
 
   private ApiServer(ServeOptions options, @Nullable ListeningSocket network) {
@@ -89,23 +92,29 @@ final class ApiServer implements Closeable {
         .handlers()
         .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));
     MetricsPage metrics = new MetricsPage(dispatcher, disks, DiskHost.of(varve));
-    Function<Authenticator, Api> api = each -> new Api(each, dispatcher, requests, metrics);
+    Function<Authenticator, HttpHandler> api = each -> new Api(each, dispatcher, requests, metrics);
+    ConsoleService page =
+        new ConsoleService(
+            api, new TokenAuthenticator(options.home(), clock, options.log()), clock);
+    console = page;
+    page.register(dispatcher.handlers());
     listeners.add(
         HttpListener.start(unix, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
     HttpsOptions https = options.https();
     if (https != null && network != null) {
-      listen(
-          https, network, api.apply(new TokenAuthenticator(options.home(), clock, options.log())));
+      listen(https, network, page);
     }
   }
 
-  private void listen(HttpsOptions https, ListeningSocket socket, Api api) throws IOException {
+  private void listen(HttpsOptions https, ListeningSocket socket, ConsoleService page)
+      throws IOException {
     Path given = https.certificate();
     ServerCertificate certificate =
         given == null
             ? SelfSignedCertificate.in(
                 options.home().resolve("tls"), https.address(), clock.instant())
             : ServerCertificate.read(given, Objects.requireNonNullElse(https.key(), given));
+    HttpHandler api = page.overHttps(socket.port(), certificate.hostNames());
     listeners.add(HttpListener.start(socket, certificate.context(), HttpLimits.DEFAULT, api));
     String host = https.address().getHostString();
     String authority = (host.contains(":") ? "[" + host + "]" : host) + ":" + socket.port();
@@ -130,6 +139,9 @@ final class ApiServer implements Closeable {
         network) {
       if (tracked != null) {
         tracked.close();
+      }
+      if (console != null) {
+        console.close();
       }
       for (HttpListener listener : listeners) {
         listener.close();

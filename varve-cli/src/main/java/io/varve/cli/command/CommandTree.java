@@ -43,6 +43,7 @@ public final class CommandTree {
     commands.put("clone", CloneGroup::new);
     commands.put("vm", VmGroup::new);
     commands.put("serve", ServeAction::new);
+    commands.put("console", ConsoleAction::new);
     commands.put("attach", AttachAction::new);
     commands.put("detach", DetachAction::new);
     commands.put("schedule", ScheduleGroup::new);

@@ -6,6 +6,7 @@ import io.varve.cli.demo.Demo;
 import io.varve.cli.demo.DemoHost;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
+import io.varve.server.console.PageFiles;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -26,6 +27,7 @@ import picocli.CommandLine.Option;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve demo",
+      "  varve demo --console            # explore sample VMs in a browser",
       "  varve demo --dir /srv/try       # keep the files for inspection",
     })
 final class DemoAction extends Action {
@@ -34,6 +36,11 @@ final class DemoAction extends Action {
 
   @Option(names = "--keep", description = "keep the temporary directory")
   boolean keep;
+
+  @Option(
+      names = "--console",
+      description = "instead of the tour, open the web console on sample VMs")
+  boolean console;
 
   @Override
   void run(Session session) throws Exception {
@@ -50,6 +57,10 @@ final class DemoAction extends Action {
             return EngineStart.open(home, session.terminal(), ProgressListener.NONE);
           }
         };
-    session.exitWith(new Demo(host, session.terminal()).run(dir, keep));
+    Demo demo = new Demo(host, session.terminal());
+    if (console) {
+      PageFiles.installed().requireBuilt();
+    }
+    session.exitWith(console ? demo.runConsole(dir, keep) : demo.run(dir, keep));
   }
 }

@@ -7,6 +7,7 @@ import io.varve.engine.VarveHome;
 import io.varve.engine.model.Count;
 import io.varve.server.DiskServer;
 import io.varve.server.ServeOptions;
+import io.varve.server.client.ServeLink;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -64,6 +65,16 @@ final class ServeAction extends Action {
 
   @Override
   void run(Session session) throws IOException, InterruptedException {
+    serve(session, _ -> {});
+  }
+
+  /// Runs when the server answers on its API socket.
+  interface Ready {
+    void accept(Path socket) throws IOException;
+  }
+
+  /// Runs the server until the program is stopped.
+  void serve(Session session, Ready ready) throws IOException, InterruptedException {
     if (session.options().server != null) {
       session.requireLocal();
     }
@@ -93,6 +104,7 @@ final class ServeAction extends Action {
           // Scripts wait for the word "serves".
           "serves %s at %s".formatted(Count.of(server.exports().list().size(), "disk"), sockets));
       server.ready();
+      ready.accept(sockets.resolve(ServeLink.SOCKET));
       asked.await();
       log(session, "stopping");
     } finally {

@@ -13,6 +13,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /// Snapshots, changes, reverts, clones and deletes an ext4 disk on both kinds of storage, and
@@ -56,6 +58,32 @@ public final class Demo {
         Folders.delete(folder);
       }
       terminal.flush();
+    }
+  }
+
+  /// Builds a sample site and shows it in the console, until the program is stopped.
+  ///
+  /// @param place see [#run]
+  public int runConsole(@Nullable Path place, boolean keep) throws IOException {
+    Ext4 ext4 = new Ext4(need("mke2fs"), need("debugfs"), need("e2fsck"));
+    Path folder = folder(place);
+    CompletableFuture<Boolean> cleaned = new CompletableFuture<>();
+    // Ctrl-C is the normal end, and must not leave the guest or the files behind.
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(() -> cleaned.completeOnTimeout(false, 1, TimeUnit.MINUTES).join()));
+    try (ConsoleDemo demo = new ConsoleDemo(host, terminal, folder, find("qemu-system-x86_64"))) {
+      demo.build(ext4);
+      terminal.err().println("To use commands too: export VARVE_HOME=" + ShellWord.of(demo.home()));
+      return host.run(terminal, "console", "--home", demo.home().toString());
+    } finally {
+      try {
+        if (!keep && place == null) {
+          Folders.delete(folder);
+        }
+      } finally {
+        cleaned.complete(true);
+      }
     }
   }
 

@@ -8,6 +8,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -28,25 +29,29 @@ final class DemoVm implements Closeable {
   }
 
   /// @param folder for its sockets and logs
-  static DemoVm start(Tool qemu, Path folder, Path disk) throws IOException {
+  static DemoVm start(Tool qemu, Path folder, List<Path> disks) throws IOException {
     Path serial = folder.resolve("serial");
     Path log = folder.resolve("qemu.log");
+    // It must not contain an earlier run's numbers.
+    Files.deleteIfExists(serial);
     List<String> command =
-        List.of(
-            qemu.program().toString(),
-            "-accel",
-            "tcg",
-            "-m",
-            "16",
-            "-nodefaults",
-            "-display",
-            "none",
-            "-serial",
-            "file:" + escaped(serial),
-            "-drive",
-            "if=virtio,format=qcow2,file=" + escaped(disk),
-            "-qmp",
-            "unix:" + escaped(monitor(folder)) + ",server=on,wait=off");
+        new ArrayList<>(
+            List.of(
+                qemu.program().toString(),
+                "-accel",
+                "tcg",
+                "-m",
+                "16",
+                "-nodefaults",
+                "-display",
+                "none",
+                "-serial",
+                "file:" + escaped(serial),
+                "-qmp",
+                "unix:" + escaped(monitor(folder)) + ",server=on,wait=off"));
+    for (Path disk : disks) {
+      command.addAll(List.of("-drive", "if=virtio,format=qcow2,file=" + escaped(disk)));
+    }
     Process process =
         new ProcessBuilder(command)
             .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 
 /// Snapshots a running VM while it writes, and reverts it.
@@ -38,7 +39,7 @@ final class VmStory {
     Path disk = Path.of(scene.printed("disk", "path", DISK).getFirst());
     scene.narrator.command(
         "qemu-system-x86_64 -drive file=$(varve disk path kiosk) -qmp unix:$DIR/qmp ... &", "");
-    try (DemoVm vm = DemoVm.start(qemu.get(), scene.folder, disk)) {
+    try (DemoVm vm = DemoVm.start(qemu.get(), scene.folder, List.of(disk))) {
       count(vm);
     }
     scene.quietly("vm", "remove", "kiosk");

@@ -49,13 +49,24 @@ public final class TokenAuthenticator implements Authenticator {
 
   @Override
   public Login authenticate(HttpExchange exchange) {
+    return authenticate(exchange, bearer(exchange));
+  }
+
+  /// The token in the request's header.
+  ///
+  /// @throws ApiException if it has none
+  public static String bearer(HttpExchange exchange) {
     String header = exchange.header("Authorization");
     if (header == null || !header.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
       exchange.setHeader("WWW-Authenticate", "Bearer");
       throw unauthorized(
           "the request has no bearer token (VARVE_TOKEN for the command line)", null);
     }
-    String bearer = header.substring(SCHEME.length()).strip();
+    return header.substring(SCHEME.length()).strip();
+  }
+
+  /// Authenticates a request with a token that was presented earlier.
+  public Login authenticate(HttpExchange exchange, String bearer) {
     Token token;
     try {
       token = verify(bearer);

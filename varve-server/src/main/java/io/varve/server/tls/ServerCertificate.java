@@ -16,11 +16,17 @@ import java.security.SignatureException;
 import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
+import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
 import org.bouncycastle.openssl.PEMKeyPair;
 import org.bouncycastle.openssl.PEMParser;
@@ -30,7 +36,11 @@ import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
 ///
 /// @param file of the certificate, which clients can use as their CA if it is self-signed
 public record ServerCertificate(
-    Path file, Fingerprint fingerprint, Instant expires, SSLContext context) {
+    Path file,
+    Fingerprint fingerprint,
+    Instant expires,
+    Set<String> hostNames,
+    SSLContext context) {
 
   /// Reads PEM files. The key is unencrypted, in PKCS #8, PKCS #1 or SEC 1 format.
   ///
@@ -56,10 +66,24 @@ public record ServerCertificate(
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(keys.getKeyManagers(), new TrustManager[0], null);
       return new ServerCertificate(
-          certificateFile, Fingerprint.of(leaf), leaf.getNotAfter().toInstant(), context);
+          certificateFile,
+          Fingerprint.of(leaf),
+          leaf.getNotAfter().toInstant(),
+          hostNames(leaf),
+          context);
     } catch (GeneralSecurityException e) {
       throw invalid(keyFile + ": " + e.getMessage(), "Use an RSA, ECDSA or Ed25519 key.");
     }
+  }
+
+  /// The DNS names among the subject's alternative names, in lower case.
+  private static Set<String> hostNames(X509Certificate certificate)
+      throws GeneralSecurityException {
+    return Stream.ofNullable(certificate.getSubjectAlternativeNames())
+        .flatMap(Collection::stream)
+        .filter(name -> name.getFirst().equals(GeneralName.dNSName))
+        .map(name -> name.get(1).toString().toLowerCase(Locale.ROOT))
+        .collect(Collectors.toUnmodifiableSet());
   }
 
   private static PrivateKey readKey(Path file) throws IOException {
