@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+import { join } from "node:path";
+import { expect, type Page } from "@playwright/test";
+import { button, snapshot, submit, test } from "./site";
+
+const CSRF = { "X-Varve-Console": "1" };
+
+async function logIn(page: Page, url: string, token: string) {
+  await page.goto(url);
+  await page.getByLabel("Token").fill(token);
+  await button(page, "Log in").click();
+}
+
+test("an empty site leads to a first disk, and reports a lost server", async ({ page, site }) => {
+  const url = await site.start("console", "--home", site.home);
+  await page.goto(url);
+  await expect(button(page, "Add VM")).toHaveAccessibleDescription("Create a pool first.");
+  await button(page, "Create pool").click();
+  await page.getByLabel("Directory", { exact: false }).first().fill("relative");
+  await page.keyboard.press("Enter");
+  await expect(page.getByRole("alert")).toContainText("must be an absolute path");
+  await page.keyboard.press("Escape");
+  await button(page, "Create pool").click();
+  await page.getByLabel("Directory", { exact: false }).first().fill(join(site.folder, "pool"));
+  await submit(page);
+  await button(page, "Create disk").click();
+  await page.getByLabel("Name").fill("first");
+  await submit(page);
+  await expect(page.getByRole("link", { name: "main/first" })).toBeVisible();
+
+  await site.stop("SIGKILL");
+  await expect(page.getByRole("alert")).toContainText("Disconnected from the server");
+  await expect(page.getByRole("link", { name: "main/first" })).toBeVisible();
+
+  // A new server on the same port does not know the login, nor the used URL.
+  await site.start("console", "--home", site.home, "--port", new URL(url).port);
+  await expect(page.getByRole("heading", { name: "Log in" })).toBeVisible();
+});
+
+test("a login URL works once, and its cookie only for the console's own page", async ({
+  demo,
+  playwright,
+}) => {
+  const url = await demo.site.varve("console");
+  const client = await playwright.request.newContext({ baseURL: demo.origin });
+  const first = await client.get(url, { maxRedirects: 0 });
+  expect(first.headers()["set-cookie"]).toMatch(/HttpOnly; SameSite=Strict/);
+  expect((await client.get(url, { maxRedirects: 0 })).headers()["set-cookie"]).toBeUndefined();
+  expect((await client.get("/")).headers()["content-security-policy"]).toContain(
+    "default-src 'none'; script-src 'self';",
+  );
+
+  const hold = "/api/v1/pools/main/disks/debian/snapshots/12.9/hold";
+  const refused = [
+    await client.put(hold),
+    await client.put(hold, { headers: { ...CSRF, Origin: "http://127.0.0.1:1" } }),
+    await client.get("/api/v1/disks", { headers: { "Sec-Fetch-Site": "same-site" } }),
+    await client.get("/api/v1/disks", { headers: { Host: "rebound.test" } }),
+    await client.get("/", { headers: { Host: "rebound.test" } }),
+    await client.post("/api/v1/console-logins", { headers: CSRF }),
+  ];
+  expect(refused.map((response) => response.status())).toEqual(refused.map(() => 403));
+  expect((await client.put(hold, { headers: CSRF })).status()).toBe(200);
+
+  const file = await client.get(
+    "/api/v1/pools/main/disks/debian/snapshots/12.9/files/content?path=/mail/today.txt",
+  );
+  expect(file.headers()).toMatchObject({
+    "content-type": "application/octet-stream",
+    "content-disposition": expect.stringMatching(/^attachment/),
+    "x-content-type-options": "nosniff",
+  });
+
+  const { cookies } = await client.storageState();
+  await client.post("/logout", { headers: CSRF });
+  const stale = { Cookie: cookies.map(({ name, value }) => `${name}=${value}`).join("; ") };
+  expect((await client.get("/api/v1/disks", { headers: stale })).status()).toBe(401);
+});
+
+test("over HTTPS a viewer changes nothing, and revoking the token ends the login", async ({
+  page,
+  site,
+}) => {
+  await site.varve("pool", "create", "main", join(site.folder, "pool"));
+  await site.varve("disk", "create", "main/web", "1G");
+  await site.varve("snapshot", "create", "web@one");
+  const token = await site.varve("token", "create", "guest", "--role", "viewer");
+  const origin = await site.start("serve", "--home", site.home, "--https", "127.0.0.1:0");
+
+  await logIn(page, `${origin}/disks/main/web`, "wrong");
+  await expect(page.getByRole("alert")).toContainText("unknown or has been revoked");
+  await logIn(page, `${origin}/disks/main/web`, token);
+  await snapshot(page, "one").check();
+  await expect(page.getByText("Deleting frees")).toBeVisible();
+  for (const action of ["Take snapshot", "Revert", "Delete"]) {
+    await expect(button(page, action)).toHaveAccessibleDescription(/needs the role operator/);
+  }
+  await button(page, "Delete").click({ force: true });
+  await expect(page.getByRole("dialog")).toHaveCount(0);
+  const forced = await page.request.delete(`${origin}/api/v1/pools/main/disks/web/snapshots/one`, {
+    headers: CSRF,
+  });
+  expect(forced.status()).toBe(403);
+  expect((await page.context().cookies())[0]).toMatchObject({
+    secure: true,
+    httpOnly: true,
+    sameSite: "Strict",
+  });
+  expect((await page.request.get(origin, { headers: { Host: "rebound.test" } })).ok()).toBe(false);
+
+  await site.varve("token", "revoke", "guest");
+  // Sooner than the periodic refresh, so the server ended the event stream.
+  await expect(page.getByRole("heading", { name: "Log in" })).toBeVisible({ timeout: 10_000 });
+});
+
+test("creates a token, shows it once and revokes it", async ({ admin: page, demo }) => {
+  await page.goto(`${demo.origin}/settings/tokens`);
+  await button(page, "Create token").click();
+  await page.getByLabel("Name").fill("grafana");
+  await page.keyboard.press("Enter");
+  const token = await page
+    .getByRole("dialog", { name: "Token grafana" })
+    .locator("code")
+    .innerText();
+  const session = () =>
+    page.request.get(`${demo.origin}/api/v1/session`, {
+      headers: { Authorization: `Bearer ${token}` },
+    });
+  expect(await (await session()).json()).toMatchObject({ name: "grafana", role: "viewer" });
+
+  await page.keyboard.press("Escape");
+  await button(page, "Revoke grafana").click();
+  await submit(page);
+  expect((await session()).status()).toBe(401);
+});

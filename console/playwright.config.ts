@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+import { defineConfig } from "@playwright/test";
+
+export default defineConfig({
+  testDir: "e2e",
+  outputDir: "target/e2e",
+  reporter: "list",
+  // The tests share one demo site, and each uses other disks of it.
+  workers: 1,
+  timeout: 240_000,
+  expect: { timeout: 60_000 },
+  use: {
+    launchOptions: { executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" },
+    viewport: { width: 1280, height: 800 },
+    ignoreHTTPSErrors: true,
+    reducedMotion: "reduce",
+    screenshot: "only-on-failure",
+    actionTimeout: 60_000,
+  },
+  projects: [
+    { name: "tests", testMatch: "*.spec.ts" },
+    { name: "screenshots", testMatch: "screenshots.ts" },
+  ],
+});

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+export type DiskPath = { pool: string; disk: string };
+
+/** Splits POOL/DISK. */
+export function diskPath(address: string): DiskPath {
+  const [pool = "", disk = ""] = address.split("/");
+  return { pool, disk };
+}
+
+export function snapshotPath(address: string, snapshot: string) {
+  return { ...diskPath(address), snapshot };
+}
+
+export function diskUrl(address: string): string {
+  const { pool, disk } = diskPath(address);
+  return `/disks/${encodeURIComponent(pool)}/${encodeURIComponent(disk)}`;
+}
+
+export function vmUrl(name: string): string {
+  return `/vms/${encodeURIComponent(name)}`;
+}

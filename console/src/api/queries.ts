@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+import { QueryCache, QueryClient, queryOptions } from "@tanstack/react-query";
+import { diskPath } from "./address";
+import { ApiError, api, result, resultWith } from "./client";
+
+/** Guests write and VMs stop without an event, so queries are also repeated this often. */
+const REFRESH_MILLIS = 15_000;
+
+export const queryClient: QueryClient = new QueryClient({
+  queryCache: new QueryCache({
+    onError: (error, query) => {
+      if (error instanceof ApiError && error.status === 401 && query.queryKey[0] !== "session") {
+        void queryClient.invalidateQueries({ queryKey: ["session"] });
+      }
+    },
+  }),
+  defaultOptions: {
+    queries: { retry: false, refetchInterval: REFRESH_MILLIS, networkMode: "always" },
+    mutations: { networkMode: "always" },
+  },
+});
+
+/** For queries that are expensive, and whose result no other operation changes. */
+export const STATIC = {
+  meta: { static: true },
+  refetchInterval: false,
+  refetchOnWindowFocus: false,
+} as const;
+
+/** Reloads everything on the screen. */
+export function refresh(): Promise<void> {
+  return queryClient.invalidateQueries({ predicate: (query) => !query.meta?.static });
+}
+
+/** Null if nobody is logged in. */
+export const sessionQuery = queryOptions({
+  queryKey: ["session"],
+  ...STATIC,
+  queryFn: () =>
+    result(api.GET("/session")).catch((error: Error) => {
+      if (error instanceof ApiError && error.status === 401) return null;
+      throw error;
+    }),
+});
+
+/** Space takes longer to count, so the page shows the overview without it first. */
+export const overviewQuery = (noSpace: boolean) =>
+  queryOptions({
+    queryKey: ["overview", noSpace],
+    queryFn: () => result(api.GET("/overview", { params: { query: { noSpace } } })),
+  });
+
+export const poolsQuery = queryOptions({
+  queryKey: ["pools"],
+  queryFn: async () => (await result(api.GET("/pools"))).pools,
+});
+
+export const vmQuery = (vm: string) =>
+  queryOptions({
+    queryKey: ["vm", vm],
+    queryFn: () => result(api.GET("/vms/{vm}", { params: { path: { vm } } })),
+  });
+
+export const treeQuery = (disk: string, noSpace: boolean) =>
+  queryOptions({
+    queryKey: ["tree", disk, noSpace],
+    queryFn: async () => {
+      const params = { path: diskPath(disk), query: { noSpace } };
+      const { trees } = await resultWith(
+        "trees",
+        api.GET("/pools/{pool}/disks/{disk}/snapshots", { params }),
+      );
+      if (!trees[0]) throw new ApiError(`The server returned no tree for ${disk}.`, 500);
+      return trees[0];
+    },
+  });
+
+export const schedulesQuery = queryOptions({
+  queryKey: ["schedules"],
+  queryFn: () => result(api.GET("/schedules")),
+});

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+import {
+  ActionIcon,
+  Breadcrumbs,
+  Group,
+  NativeSelect,
+  Pagination,
+  Stack,
+  Table,
+  UnstyledButton,
+} from "@mantine/core";
+import { IconDownload, IconFile, IconFolderFilled, IconLink } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { diskUrl, snapshotPath } from "../api/address";
+import { api, BASE_PATH, result, type Schemas } from "../api/client";
+import { STATIC } from "../api/queries";
+import { command, option } from "../format/command";
+import { useRoleBlock } from "../shell/session";
+import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
+import type { Subject } from "../subject/subject";
+import { CommandLine } from "../ui/CommandLine";
+import { Bytes, Card, DataTable } from "../ui/page";
+import { useUrlState } from "../ui/state";
+import { Empty, Loaded, Note, Warnings } from "../ui/states";
+
+const PAGE = 200;
+
+/** A partition's number, or a logical volume's VG/LV. */
+const volumeId = ({ partition, logicalVolume }: Schemas["GuestVolume"]) =>
+  `${partition ?? logicalVolume}`;
+
+function volumeFields(id: string): { partition?: number; volume?: string } {
+  if (id === "") return {};
+  return /^\d+$/.test(id) ? { partition: Number(id) } : { volume: id };
+}
+
+function downloadUrl(disk: string, snapshot: string, volume: string, path: string): string {
+  const fields = Object.entries({ path, ...volumeFields(volume) }).map(([name, value]) => [
+    name,
+    `${value}`,
+  ]);
+  const [, , pool, name] = diskUrl(disk).split("/");
+  return `${BASE_PATH}/pools/${pool}/disks/${name}/snapshots/${encodeURIComponent(snapshot)}/files/content?${new URLSearchParams(fields)}`;
+}
+
+function Entry({
+  entry,
+  href,
+  onOpen,
+}: {
+  entry: Schemas["FileEntry"];
+  href: string;
+  onOpen: () => void;
+}) {
+  const Icon = entry.folder ? IconFolderFilled : entry.kind === "link" ? IconLink : IconFile;
+  return (
+    <Table.Tr>
+      <Table.Td>
+        <Group gap="xs" wrap="nowrap">
+          <Icon size={18} stroke={1.6} className="muted" aria-hidden style={{ flex: "none" }} />
+          {entry.folder ? (
+            <UnstyledButton className="name" fz="inherit" c="var(--accent)" onClick={onOpen}>
+              <bdi>{entry.name}</bdi>
+            </UnstyledButton>
+          ) : (
+            <bdi className="grow">{entry.name}</bdi>
+          )}
+        </Group>
+      </Table.Td>
+      <Table.Td className="number">
+        {entry.kind === "file" ? (
+          <Bytes value={entry.size} />
+        ) : (
+          <span className="muted">{entry.kind}</span>
+        )}
+      </Table.Td>
+      <Table.Td className="number" w={60} py={4}>
+        {(entry.folder || entry.kind === "file") && (
+          <ActionIcon
+            component="a"
+            href={href}
+            download
+            variant="subtle"
+            aria-label={`Download ${entry.name}${entry.folder ? " as a tar archive" : ""}`}
+          >
+            <IconDownload size={16} />
+          </ActionIcon>
+        )}
+      </Table.Td>
+    </Table.Tr>
+  );
+}
+
+function Browser({ disk, names }: { disk: string; names: string[] }) {
+  const [params, change] = useUrlState();
+  const snapshot = params.get("snapshot") ?? names[0] ?? "";
+  const volume = params.get("volume") ?? "";
+  const folders = (params.get("path") ?? "").split("/").filter(Boolean);
+  const page = Number(params.get("page")) || 1;
+  const pathOf = (parts: string[]) => `/${parts.join("/")}`;
+  const open = (parts: string[]) => change({ path: pathOf(parts), snapshot, page: "" }, "push");
+  const path = pathOf(folders);
+  const fields = volumeFields(volume);
+  const query = useQuery({
+    queryKey: ["files", disk, snapshot, volume, path, page],
+    ...STATIC,
+    queryFn: () =>
+      result(
+        api.GET("/pools/{pool}/disks/{disk}/snapshots/{snapshot}/files", {
+          params: {
+            path: snapshotPath(disk, snapshot),
+            query: { path, ...fields, limit: PAGE, offset: (page - 1) * PAGE },
+          },
+        }),
+      ),
+  });
+  const listing = query.data;
+  const head = (
+    <>
+      <Table.Th>Name</Table.Th>
+      <Table.Th className="number">Size</Table.Th>
+      <Table.Th className="number">Download</Table.Th>
+    </>
+  );
+  return (
+    <Card title="Files in a snapshot">
+      <Stack className="padded">
+        <Group align="flex-end">
+          <SnapshotChoice
+            label="Snapshot"
+            names={names}
+            value={snapshot}
+            onChange={(name) => change({ snapshot: name, page: "" })}
+          />
+          {listing && listing.volumes.length > 1 && (
+            <NativeSelect
+              label="Volume"
+              data={listing.volumes.map((each) => ({
+                value: volumeId(each),
+                label: `${volumeId(each)}: ${each.problem ?? each.type}`,
+                disabled: each.problem !== null,
+              }))}
+              value={volumeId(listing.volume)}
+              onChange={(event) => change({ volume: event.target.value, path: "", page: "" })}
+            />
+          )}
+        </Group>
+        <Breadcrumbs separatorMargin={6} style={{ flexWrap: "wrap" }}>
+          {["Root", ...folders].map((name, depth) => (
+            <UnstyledButton
+              key={pathOf(folders.slice(0, depth))}
+              className="name"
+              fz="inherit"
+              py={4}
+              c={depth < folders.length ? "var(--accent)" : undefined}
+              onClick={() => open(folders.slice(0, depth))}
+            >
+              <bdi>{name}</bdi>
+            </UnstyledButton>
+          ))}
+        </Breadcrumbs>
+        {listing?.journal === "not-replayed" && (
+          <Note tone="warn">
+            The guest's journal could not be replayed, so its last changes may be missing.
+          </Note>
+        )}
+        <Warnings of={listing?.warnings} />
+      </Stack>
+      <Loaded query={query}>
+        {({ files, total = 0 }) => (
+          <>
+            {files.length === 0 ? (
+              <Empty title="This folder is empty" />
+            ) : (
+              <DataTable label="Files" head={head}>
+                {files.map((entry) => (
+                  <Entry
+                    key={entry.name}
+                    entry={entry}
+                    href={downloadUrl(disk, snapshot, volume, pathOf([...folders, entry.name]))}
+                    onOpen={() => open([...folders, entry.name])}
+                  />
+                ))}
+              </DataTable>
+            )}
+            {total > PAGE && (
+              <Pagination
+                className="padded"
+                size="sm"
+                withControls={false}
+                total={Math.ceil(total / PAGE)}
+                value={page}
+                onChange={(next) => change({ page: `${next}` })}
+              />
+            )}
+          </>
+        )}
+      </Loaded>
+      <div className="padded">
+        <CommandLine
+          text={command(
+            "snapshot files",
+            `${disk}@${snapshot}`,
+            path,
+            option("--partition", fields.partition?.toString()),
+            option("--volume", fields.volume),
+          )}
+        />
+      </div>
+    </Card>
+  );
+}
+
+export function FilesTab({ subject }: { subject: Subject }) {
+  const blocked = useRoleBlock("operator");
+  const names = useSnapshotNames(subject);
+  if (blocked) {
+    return (
+      <Card>
+        <Empty title="Files are guest data">{blocked}</Empty>
+      </Card>
+    );
+  }
+  return (
+    <Loaded query={names}>
+      {(names) =>
+        names.length > 0 ? (
+          <Browser disk={subject.disk} names={names} />
+        ) : (
+          <Card>
+            <Empty title="No snapshot to browse">Take a snapshot, and its files appear here.</Empty>
+          </Card>
+        )
+      }
+    </Loaded>
+  );
+}

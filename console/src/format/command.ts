@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+type Word = string | false | null | undefined;
+
+function quote(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** A `varve` command line that is safe to paste into a shell. Empty words are left out. */
+export function command(verb: string, ...words: (Word | Word[])[]): string {
+  const given = words.flat().filter((word): word is string => Boolean(word));
+  return ["varve", verb, ...given.map(quote)].join(" ");
+}
+
+/** An option with its value, or nothing if there is no value. */
+export function option(name: string, value: Word): Word[] {
+  if (!value) return [];
+  return value.startsWith("-") ? [`${name}=${value}`] : [name, value];
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+import { expect, test } from "vitest";
+import { command, option } from "./command";
+import { relative, sentence, size } from "./units";
+
+test("sizes have three significant digits", () => {
+  const shown = [0, 1023, 1024, 1536, 10_485_760, 1_073_741_000].map(size);
+  expect(shown.map((text) => text.replace("\u00a0", " "))).toEqual([
+    "0 B",
+    "1023 B",
+    "1 KiB",
+    "1.5 KiB",
+    "10 MiB",
+    "1 GiB",
+  ]);
+});
+
+test("times are relative in both directions", () => {
+  const now = Date.parse("2026-01-10T12:00:00Z");
+  expect(relative("2026-01-10T11:59:30Z", now)).toBe("just now");
+  expect(relative("2026-01-10T09:00:00Z", now)).toBe("3 h ago");
+  expect(relative("2026-01-13T12:00:00Z", now)).toBe("in 3 days");
+});
+
+test("identifiers become sentences", () => {
+  expect(["stale-replica", "createSnapshot"].map(sentence)).toEqual([
+    "Stale replica",
+    "Create snapshot",
+  ]);
+});
+
+test("a command quotes what the shell would interpret", () => {
+  expect(
+    command("snapshot create", "main/a@b", option("-m", "it's $(x)"), false, option("--x", "")),
+  ).toBe("varve snapshot create main/a@b -m 'it'\\''s $(x)'");
+});

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+const UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+
+/** A size in binary units, with three significant digits. */
+export function size(bytes: number): string {
+  let value = Math.abs(bytes);
+  let unit = 0;
+  while (value >= 1023.5 && unit < UNITS.length - 1) {
+    value /= 1024;
+    unit++;
+  }
+  const digits = unit === 0 || value >= 99.95 ? 0 : value >= 9.995 ? 1 : 2;
+  return `${bytes < 0 ? "-" : ""}${Number(value.toFixed(digits))}\u00a0${UNITS[unit]}`;
+}
+
+export function exactSize(bytes: number): string {
+  return count(bytes, "byte");
+}
+
+export function count(number: number, noun: string, plural = `${noun}s`): string {
+  return `${number.toLocaleString("en")} ${number === 1 ? noun : plural}`;
+}
+
+/** A duration in its largest sensible unit. */
+export function span(millis: number): string {
+  const minutes = Math.max(0, millis) / 60_000;
+  if (minutes < 1) return `${Math.floor(minutes * 60)} s`;
+  if (minutes < 60) return `${Math.floor(minutes)} min`;
+  if (minutes < 48 * 60) return `${Math.floor(minutes / 60)} h`;
+  return count(Math.floor(minutes / (24 * 60)), "day");
+}
+
+export function relative(time: string, now: number): string {
+  const age = now - Date.parse(time);
+  if (age < -45_000) return `in ${span(-age)}`;
+  return age < 60_000 ? "just now" : `${span(age)} ago`;
+}
+
+const TIME = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "short" });
+
+/** Local time in the order of ISO 8601, as the command line prints it. */
+export function timestamp(time: string | number): string {
+  return TIME.format(new Date(time));
+}
+
+export function hex(offset: number): string {
+  return `0x${offset.toString(16)}`;
+}
+
+/** `needs-attention` and `needsAttention` both become "Needs attention". */
+export function sentence(word: string): string {
+  const words = word.replace(/-/g, " ").replace(/(?<=[a-z])[A-Z]/g, (c) => ` ${c.toLowerCase()}`);
+  return words.charAt(0).toUpperCase() + words.slice(1);
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useDebouncedValue } from "@mantine/hooks";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { diskPath } from "../api/address";
+import { ApiError, api, result } from "../api/client";
+import { count, hex, size } from "../format/units";
+import { Card, Tag } from "../ui/page";
+import { Empty, Loaded } from "../ui/states";
+
+const MOST = 6;
+const SETTLE_MILLIS = 80;
+
+type Props = {
+  disk: string;
+  snapshot: string;
+  /** The newest snapshot beneath the disk, as POOL/DISK@NAME. */
+  newest: string | null | undefined;
+  start: number;
+  length: number;
+};
+
+async function locate({ disk, snapshot, newest, start, length }: Props) {
+  function ask(address: string, name: string | undefined) {
+    const query = { snapshot: name || undefined, start, length, data: true, limit: MOST };
+    return result(
+      api.GET("/pools/{pool}/disks/{disk}/where", { params: { path: diskPath(address), query } }),
+    );
+  }
+  try {
+    return { ...(await ask(disk, snapshot)), instead: undefined };
+  } catch (error) {
+    // The active layer of a running VM cannot be opened.
+    if (snapshot || !newest || !(error instanceof ApiError && error.status === 409)) throw error;
+    const [owner = "", name] = newest.split("@");
+    return { ...(await ask(owner, name)), instead: name };
+  }
+}
+
+/** The layer and host offset of the data in one range. */
+export function BlockDetails(props: Props) {
+  const { disk, snapshot, start, length } = props;
+  const [settled] = useDebouncedValue(start, SETTLE_MILLIS);
+  const query = useQuery({
+    queryKey: ["where", disk, snapshot, start, length],
+    enabled: settled === start,
+    placeholderData: keepPreviousData,
+    queryFn: () => locate(props),
+  });
+  return (
+    <Card title={`${size(length)} at ${hex(start)}`}>
+      <Loaded query={query}>
+        {({ extents, total = 0 }) =>
+          extents.length === 0 ? (
+            <Empty title="Not allocated">No layer holds this range, so it reads as zeros.</Empty>
+          ) : (
+            <ul className="rows">
+              {extents.map((extent) => (
+                <li key={extent.start}>
+                  <div className="grow">
+                    <span className="name">{extent.layerName}</span>{" "}
+                    {extent.kind !== "data" && <Tag>{extent.kind}</Tag>}
+                    <div className="muted small">
+                      {size(extent.length)} at guest offset <code>{hex(extent.start)}</code>
+                    </div>
+                    {extent.hostOffset !== null && (
+                      <div className="muted small" title={extent.file ?? undefined}>
+                        host offset <code>{hex(extent.hostOffset)}</code>
+                      </div>
+                    )}
+                  </div>
+                </li>
+              ))}
+              {total > MOST && (
+                <li className="muted small">
+                  {count(total - MOST, "more extent")}. Zoom in to see them.
+                </li>
+              )}
+            </ul>
+          )
+        }
+      </Loaded>
+      {query.data?.instead && (
+        <div className="padded muted small">
+          The disk is in use, so this is its snapshot {query.data.instead}.
+        </div>
+      )}
+    </Card>
+  );
+}

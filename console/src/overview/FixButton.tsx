@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Button } from "@mantine/core";
+import { Link } from "wouter";
+import { JobButton } from "../activity/JobButton";
+import { api, result, type Schemas } from "../api/client";
+import { command } from "../format/command";
+import { ExamineDialog } from "../settings/poolDialogs";
+import { ReplicateDialog } from "../settings/Replication";
+import { runUpkeep } from "../settings/Schedules";
+import { ActionButton } from "../ui/dialogs";
+import { perform } from "../ui/notices";
+
+async function runJobs(pool: string) {
+  const { jobs, warnings = [] } = await result(api.POST("/job-runs", { body: { pool } }));
+  const unfinished = jobs.filter((job) => job.state !== "done");
+  return {
+    text: `${jobs.length - unfinished.length} of ${jobs.length} jobs finished.`,
+    warnings: [
+      ...unfinished.map((job) => `${job.subject}: ${job.reason ?? job.state}`),
+      ...warnings,
+    ],
+  };
+}
+
+/** Runs the fix of an attention item, or leads to the page where a person decides. */
+export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: string }) {
+  const { pool = "", job = "", what = "", to = "" } = fix.arguments;
+  switch (fix.operationId) {
+    case "examinePool":
+      return (
+        <ActionButton needs="admin" dialog={<ExamineDialog pool={pool} />}>
+          Examine
+        </ActionButton>
+      );
+    case "sendDisks":
+      return (
+        <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Replicate</ActionButton>
+      );
+    case "keepUp":
+      return (
+        <ActionButton needs="admin" command={command("upkeep")} onClick={() => perform(runUpkeep)}>
+          Run upkeep
+        </ActionButton>
+      );
+    case "runJobs":
+      return (
+        <ActionButton
+          command={command("job run", "--pool", pool)}
+          onClick={() => perform(() => runJobs(pool))}
+        >
+          Run jobs
+        </ActionButton>
+      );
+    case "runJob":
+      return <JobButton job={job} verb="run" />;
+    case "resumeJob":
+      return <JobButton job={job} verb="resume" />;
+    default:
+      return (
+        <Button component={Link} href={fallback} variant="default" size="xs">
+          Review
+        </Button>
+      );
+  }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useQuery } from "@tanstack/react-query";
+import { api, result, type Schemas } from "../api/client";
+import { schedulesQuery } from "../api/queries";
+import { command } from "../format/command";
+import { count } from "../format/units";
+import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { type Notice, perform } from "../ui/notices";
+import { Card, Tag, Time } from "../ui/page";
+import { Empty, Loaded, message, Note, Warnings } from "../ui/states";
+import { RetentionTimeline } from "./RetentionTimeline";
+import { ScheduleDialog } from "./ScheduleDialog";
+
+export async function runUpkeep(): Promise<Notice> {
+  const { ok, events, warnings } = await result(api.POST("/upkeep", { body: {} }));
+  const failures = events.filter(({ kind }) => kind === "failed" || kind === "full");
+  return {
+    text: ok ? "Upkeep finished." : "Upkeep could not do everything.",
+    warnings: [...failures.map((each) => `${each.subject}: ${each.text}`), ...warnings],
+  };
+}
+
+function RemoveDialog({ what, schedule }: { what: string; schedule: Schemas["ScheduleStatus"] }) {
+  async function run() {
+    const { warnings } = await result(api.DELETE("/schedules", { params: { query: { what } } }));
+    return { text: `Removed the schedule of ${schedule.name}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title={`Remove the schedule of ${schedule.name}`}
+      verb="Remove"
+      destructive
+      command={command("schedule remove", what)}
+      run={run}
+    >
+      <Note tone="warn">
+        No more snapshots are taken. The {count(schedule.snapshots, "snapshot")} that it took will
+        stay.
+      </Note>
+    </ActionDialog>
+  );
+}
+
+function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
+  const { kind, name, keep, every, next, problem } = schedule;
+  const what = `${kind}:${name}`;
+  const needs = kind === "pool" ? "admin" : "operator";
+  return (
+    <li>
+      <div className="grow">
+        <span className="name">{name}</span> <Tag>{kind === "vm" ? "VM" : kind}</Tag>{" "}
+        {schedule.quiesce && <Tag tone="info">quiesced</Tag>}
+        <div className="muted small">
+          {keep === "none" ? "Takes no snapshots" : `Every ${every}, keeps ${keep}`} ·{" "}
+          {count(schedule.snapshots, "snapshot")} now
+          {next && (
+            <>
+              {" "}
+              · next due <Time value={next} />
+            </>
+          )}
+        </div>
+        {problem && <Note tone="bad">{message(problem)}</Note>}
+      </div>
+      <ActionButton needs={needs} dialog={<ScheduleDialog what={what} />}>
+        Change
+      </ActionButton>
+      <ActionButton needs={needs} dialog={<RemoveDialog what={what} schedule={schedule} />}>
+        Remove
+      </ActionButton>
+      {keep !== "none" && <RetentionTimeline keep={keep} every={every} />}
+    </li>
+  );
+}
+
+export function Schedules() {
+  const actions = (
+    <>
+      <ActionButton needs="admin" command={command("upkeep")} onClick={() => perform(runUpkeep)}>
+        Run upkeep now
+      </ActionButton>
+      <ActionButton variant="filled" dialog={<ScheduleDialog />}>
+        Add schedule
+      </ActionButton>
+    </>
+  );
+  const query = useQuery(schedulesQuery);
+  return (
+    <>
+      <Warnings of={query.data?.unreadable} />
+      <Card title="Schedules" actions={actions}>
+        <Loaded query={query}>
+          {({ schedules }) =>
+            schedules.length === 0 ? (
+              <Empty title="No schedules">
+                A schedule takes snapshots, and deletes the old ones by its retention.
+              </Empty>
+            ) : (
+              <ul className="rows">
+                {schedules.map((each) => (
+                  <ScheduleRow key={`${each.kind} ${each.name}`} schedule={each} />
+                ))}
+              </ul>
+            )
+          }
+        </Loaded>
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Radio, Stack, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, result, type Schemas } from "../api/client";
+import { STATIC } from "../api/queries";
+import { command, option } from "../format/command";
+import { count, span } from "../format/units";
+import { ActionDialog } from "../ui/dialogs";
+import { useText } from "../ui/state";
+import { Loaded, message, Note } from "../ui/states";
+
+export function CreatePoolDialog() {
+  const [name, nameInput] = useText("main");
+  const [folder, folderInput] = useText();
+  const [kind, setKind] = useState<Schemas["PoolKind"]>("virtual");
+  async function run() {
+    const { warnings } = await result(api.POST("/pools", { body: { name, folder, kind } }));
+    return { text: `Created the pool ${name}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title="Create a pool"
+      verb="Create pool"
+      command={command(
+        "pool create",
+        name,
+        folder || "DIRECTORY",
+        option("--kind", kind === "external" && kind),
+      )}
+      run={run}
+    >
+      <TextInput label="Name" required {...nameInput} />
+      <TextInput
+        label="Directory"
+        description="An absolute path on the server."
+        placeholder="/srv/varve"
+        required
+        data-autofocus
+        {...folderInput}
+      />
+      <Radio.Group
+        label="Kind of storage"
+        value={kind}
+        onChange={(value) => setKind(value === "external" ? value : "virtual")}
+      >
+        <Stack gap="xs" mt={6}>
+          <Radio
+            value="virtual"
+            label="Virtual storage"
+            description="Varve manages the directory. Each snapshot is a file, and clones are instant."
+          />
+          <Radio
+            value="external"
+            label="External storage"
+            description="Each disk is one image or block device, with its snapshots inside."
+          />
+        </Stack>
+      </Radio.Group>
+    </ActionDialog>
+  );
+}
+
+export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
+  const [undeleteFor, undeleteInput] = useText();
+  const [compactDepth, depthInput] = useText();
+  const [compactDead, deadInput] = useText();
+  const [reserve, reserveInput] = useText();
+  const given = Object.entries({ undeleteFor, compactDepth, compactDead, reserve }).filter(
+    ([, value]) => value,
+  );
+  const { softDepth, deadPercent } = pool.compaction;
+  async function run() {
+    const { warnings } = await result(
+      api.PUT("/pools/{pool}/settings", {
+        params: { path: { pool: pool.name } },
+        body: Object.fromEntries(given),
+      }),
+    );
+    return { text: `Changed the pool ${pool.name}.`, warnings };
+  }
+  const options = given.flatMap(([field, value]) =>
+    option(`--${field.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`)}`, value),
+  );
+  return (
+    <ActionDialog
+      title={`Settings of ${pool.name}`}
+      verb="Save"
+      command={command("pool set", pool.name, options)}
+      ready={given.length > 0}
+      run={run}
+    >
+      <TextInput
+        label="Time for undo"
+        placeholder={pool.undeleteSeconds ? span(pool.undeleteSeconds * 1000) : "none"}
+        description="How long deleted snapshots and disks stay recoverable: 24h, 7d or none."
+        data-autofocus
+        {...undeleteInput}
+      />
+      <TextInput
+        label="Compact above this depth"
+        placeholder={`${softDepth ?? "off"}`}
+        description="Merge deleted layers into clones that have more layers than this."
+        {...depthInput}
+      />
+      <TextInput
+        label="Reclaim unreferenced data"
+        placeholder={deadPercent ? `${deadPercent}%` : "off"}
+        description="Free the blocks that nothing reads when they reach this share, such as 30%."
+        {...deadInput}
+      />
+      <TextInput
+        label="Reserve"
+        placeholder="Unchanged"
+        description="Free space that imports and merges leave untouched: 20G, 3% or usual."
+        {...reserveInput}
+      />
+    </ActionDialog>
+  );
+}
+
+async function examine(pool: string, fix: boolean) {
+  const report = await result(
+    api.POST("/pools/{pool}/doctor", { params: { path: { pool } }, body: { fix } }),
+  );
+  return report.pools.flatMap((each) => each.ailments);
+}
+
+export function ExamineDialog({ pool }: { pool: string }) {
+  const query = useQuery({
+    queryKey: ["doctor", pool],
+    ...STATIC,
+    gcTime: 0,
+    queryFn: () => examine(pool, false),
+  });
+  async function run() {
+    const findings = await examine(pool, true);
+    const left = findings.filter((each) => !each.mended);
+    return {
+      text: `Repaired ${count(findings.length - left.length, "problem")}.`,
+      warnings: left.map((each) => each.problem),
+    };
+  }
+  return (
+    <ActionDialog
+      title={`Examine ${pool}`}
+      verb="Repair"
+      command={command("doctor", pool, "--fix")}
+      ready={query.data?.some((each) => each.repair) ?? false}
+      run={run}
+    >
+      <Loaded query={query}>
+        {(findings) =>
+          findings.length === 0 ? (
+            <Note tone="good">No problems found.</Note>
+          ) : (
+            findings.map(({ file, problem, repair, cure }) => (
+              <Note
+                key={`${file} ${problem}`}
+                tone={repair ? "warn" : "bad"}
+                title={message(problem)}
+              >
+                {repair ? `Repair: ${repair}` : cure}
+              </Note>
+            ))
+          )
+        }
+      </Loaded>
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useQuery } from "@tanstack/react-query";
+import { Link, Redirect, Route, Switch } from "wouter";
+import { ActivityPage } from "../activity/ActivityPage";
+import { sessionQuery } from "../api/queries";
+import { OverviewPage } from "../overview/OverviewPage";
+import { SettingsPage } from "../settings/SettingsPage";
+import { DiskPage, VmPage } from "../subject/SubjectPage";
+import { Dialogs } from "../ui/dialogs";
+import { Notices } from "../ui/notices";
+import { Card, PageTitle } from "../ui/page";
+import { Empty, Loaded } from "../ui/states";
+import { Layout } from "./Layout";
+import { Login } from "./Login";
+
+export function App() {
+  const session = useQuery(sessionQuery);
+  if (session.data === undefined) {
+    return (
+      <main>
+        <Loaded query={session}>{() => null}</Loaded>
+      </main>
+    );
+  }
+  if (session.data === null) return <Login />;
+  return (
+    <Layout session={session.data}>
+      <Switch>
+        <Route path="/" component={OverviewPage} />
+        <Route path="/vms/:vm/:tab?">
+          {({ vm, tab }) => <VmPage key={vm} name={vm} tab={tab} />}
+        </Route>
+        <Route path="/disks/:pool/:disk/:tab?">
+          {({ pool, disk, tab }) => (
+            <DiskPage key={`${pool}/${disk}`} disk={`${pool}/${disk}`} tab={tab} />
+          )}
+        </Route>
+        <Route path="/activity" component={ActivityPage} />
+        <Route path="/settings/:tab?">{({ tab }) => <SettingsPage tab={tab} />}</Route>
+        <Route path="/login">
+          <Redirect to="/" replace />
+        </Route>
+        <Route>
+          <PageTitle title="Not found" />
+          <Card>
+            <Empty title="This page does not exist">
+              <Link href="/">Go to the overview</Link>
+            </Empty>
+          </Card>
+        </Route>
+      </Switch>
+      <Dialogs />
+      <Notices />
+    </Layout>
+  );
+}

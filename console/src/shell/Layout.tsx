@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+import {
+  ActionIcon,
+  Group,
+  Tooltip,
+  useComputedColorScheme,
+  useMantineColorScheme,
+} from "@mantine/core";
+import { IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
+import type { ReactNode } from "react";
+import { Link, useLocation } from "wouter";
+import type { Schemas } from "../api/client";
+import { useEvents } from "../api/events";
+import { notifyError } from "../ui/notices";
+import { Links, Tag } from "../ui/page";
+import { Note } from "../ui/states";
+import logo from "./logo.svg";
+import { logOut } from "./session";
+
+export function Brand() {
+  return (
+    <Link href="/" className="brand">
+      <img src={logo} alt="" width={26} height={26} />
+      Varve
+    </Link>
+  );
+}
+
+export function Layout({
+  session,
+  children,
+}: {
+  session: Schemas["Session"];
+  children: ReactNode;
+}) {
+  const connected = useEvents();
+  const [path] = useLocation();
+  const section = ["/activity", "/settings"].find((each) => path.startsWith(each)) ?? "/";
+  const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
+  const other = useComputedColorScheme() === "dark" ? "light" : "dark";
+  return (
+    <>
+      <header className="top">
+        <a href="#content" className="skip">
+          Skip to the content
+        </a>
+        <div>
+          <Brand />
+          <Links
+            label="Main"
+            current={section}
+            links={[
+              ["/", "Overview"],
+              ["/activity", "Activity"],
+              ["/settings", "Settings"],
+            ]}
+          />
+          <Group className="account" gap="xs" wrap="nowrap">
+            <span className="muted wide-only">{session.name}</span>
+            <Tag>{session.role}</Tag>
+            <Tooltip label={`Use the ${other} theme`}>
+              <ActionIcon
+                variant="default"
+                size="lg"
+                aria-label={`Use the ${other} theme`}
+                onClick={() => setColorScheme(other)}
+              >
+                {other === "dark" ? <IconMoon size={18} /> : <IconSun size={18} />}
+              </ActionIcon>
+            </Tooltip>
+            <Tooltip label="Log out">
+              <ActionIcon
+                variant="default"
+                size="lg"
+                aria-label="Log out"
+                onClick={() => logOut().catch(notifyError)}
+              >
+                <IconLogout size={18} />
+              </ActionIcon>
+            </Tooltip>
+          </Group>
+        </div>
+      </header>
+      <main id="content" tabIndex={-1}>
+        {!connected && (
+          <Note tone="warn" role="alert" title="Disconnected from the server">
+            This page may be out of date. It reconnects by itself.
+          </Note>
+        )}
+        {children}
+      </main>
+    </>
+  );
+}

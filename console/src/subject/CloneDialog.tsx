@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Radio, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { diskPath, snapshotPath } from "../api/address";
+import { api, result } from "../api/client";
+import { command, option } from "../format/command";
+import { count } from "../format/units";
+import { ActionDialog } from "../ui/dialogs";
+import { useText } from "../ui/state";
+import { message } from "../ui/states";
+import { forbidden, type Subject, subjectName, usePool } from "./subject";
+
+const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
+
+export function CloneDialog({
+  subject,
+  snapshot,
+  compute,
+}: {
+  subject: Subject;
+  snapshot: string;
+  compute: boolean;
+}) {
+  const { vm, disk } = subject;
+  const pool = usePool(subject);
+  const noFast =
+    forbidden(pool?.verbs["fast-clone"]) ??
+    (compute ? "A compute snapshot cannot back a clone." : undefined);
+  const [name, nameInput] = useText(`${vm?.name ?? diskPath(disk).disk}-clone`);
+  const [number, numberInput] = useText("1");
+  const [wantsFull, setFull] = useState(false);
+  const full = wantsFull || Boolean(noFast);
+  const many = !full && Number(number) > 1 ? Number(number) : undefined;
+
+  function send() {
+    const params = { path: snapshotPath(disk, snapshot) };
+    if (vm) {
+      return result(
+        api.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
+          params: { path: { vm: vm.name, snapshot } },
+          body: { name, full, count: many },
+        }),
+      );
+    }
+    return full
+      ? result(api.POST(`${SNAPSHOT}/copies`, { params, body: { to: name } }))
+      : result(api.POST(`${SNAPSHOT}/clones`, { params, body: { name, count: many } }));
+  }
+
+  async function run() {
+    const { warnings } = await send();
+    return {
+      text: many ? `Created ${count(many, "clone")}.` : `Created the clone ${name}.`,
+      warnings,
+    };
+  }
+
+  const source = `${subjectName(subject)}@${snapshot}`;
+  const verb = vm ? "vm clone" : full ? "clone full" : "clone fast";
+  const line = command(
+    verb,
+    source,
+    name || "NAME",
+    vm && full && "--full",
+    option("--count", many?.toString()),
+  );
+  return (
+    <ActionDialog title={`Clone ${source}`} verb="Clone" command={line} run={run}>
+      <TextInput
+        label="Name"
+        required
+        data-autofocus
+        onFocus={(event) => event.target.select()}
+        {...nameInput}
+      />
+      <Radio.Group
+        label="Kind"
+        value={full ? "full" : "fast"}
+        onChange={(kind) => setFull(kind === "full")}
+      >
+        <Stack gap="xs" mt={6}>
+          <Radio
+            value="fast"
+            label="Fast clone"
+            disabled={Boolean(noFast)}
+            description={
+              noFast ? message(noFast) : "Shares the snapshot's data, and copies nothing."
+            }
+          />
+          <Radio value="full" label="Full clone" description="An independent copy." />
+        </Stack>
+      </Radio.Group>
+      {!full && (
+        <TextInput
+          label="Number of clones"
+          type="number"
+          min={1}
+          max={10000}
+          required
+          withAsterisk={false}
+          {...numberInput}
+        />
+      )}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useLocation } from "wouter";
+import { diskPath } from "../api/address";
+import { api, result, resultWith, type Schemas } from "../api/client";
+import { command, option } from "../format/command";
+import { count, size, span } from "../format/units";
+import { ActionDialog } from "../ui/dialogs";
+import { useFlag } from "../ui/state";
+import { Loaded, Note } from "../ui/states";
+import { DeletePreview, previewQuery } from "./DeletePreview";
+import { usePool } from "./subject";
+import { address, type Part, undeleteDisk, undeleteSnapshots } from "./undo";
+
+const DISK = "/pools/{pool}/disks/{disk}";
+const DAY_SECONDS = 86_400;
+
+/** The grace period of a delete, and the field that chooses it. Undo is on by default. */
+function useGrace(disk: string, possible: boolean) {
+  const pool = usePool({ disk });
+  const [undoable, input] = useFlag(true);
+  if (!possible || pool?.kind === "external") {
+    return [
+      "none",
+      <Note key="grace" tone="bad">
+        This cannot be undone.
+      </Note>,
+    ] as const;
+  }
+  const own = pool?.undeleteSeconds ?? 0;
+  const field = (
+    <Checkbox
+      key="grace"
+      label={`Allow undo for ${span((own || DAY_SECONDS) * 1000)}`}
+      description={
+        undoable
+          ? "The space is freed after that."
+          : "The space is freed now. This cannot be undone."
+      }
+      data-autofocus
+      {...input}
+    />
+  );
+  return [undoable ? (own ? undefined : "24h") : "none", field] as const;
+}
+
+function outcome(deletions: Schemas["Deletion"][], freedBytes: number): string {
+  if (deletions.some((each) => each.until))
+    return "The space is freed when the time for undo ends.";
+  const queued = deletions.some((each) => each.how === "queued");
+  return `Freed ${size(freedBytes)}${queued ? " so far; merges free the rest" : ""}.`;
+}
+
+type Props = { parts: Part[]; hasCompute: boolean; onDeleted: () => void };
+
+export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
+  const snapshots = parts.map(address);
+  const names = [...new Set(parts.map((part) => part.name))];
+  const what = names.length === 1 ? `${names[0]}` : count(names.length, "snapshot");
+  const query = useQuery(previewQuery(snapshots));
+  const [grace, graceField] = useGrace(parts[0]?.disk ?? "", !hasCompute);
+
+  async function run() {
+    const report = await result(api.POST("/snapshot-deletions", { body: { snapshots, grace } }));
+    onDeleted();
+    const recoverable = !report.failure && report.deletions.every((each) => each.until);
+    return {
+      text: `Deleted ${report.failure ? `only ${report.deletions.map((each) => each.deleted).join(", ")}` : what}. ${outcome(report.deletions, report.freedBytes)}`,
+      warnings: [
+        ...(report.failure ? [report.failure.detail] : []),
+        ...report.jobs.flatMap((job) =>
+          job.state === "done"
+            ? []
+            : `The merge of ${job.subject} is ${job.state}. ${job.reason ?? ""}`,
+        ),
+        ...report.openFiles.map(
+          ({ disk }) => `The VM on ${disk} keeps deleted files open until it stops.`,
+        ),
+        ...(report.warnings ?? []),
+      ],
+      undo: recoverable ? () => undeleteSnapshots(parts) : undefined,
+    };
+  }
+
+  return (
+    <ActionDialog
+      title={`Delete ${what}`}
+      verb="Delete"
+      destructive
+      command={command("snapshot delete", snapshots, option("--grace", grace))}
+      ready={query.isSuccess}
+      run={run}
+    >
+      <Loaded query={query}>
+        {({ previews }) => <DeletePreview previews={previews} detailed />}
+      </Loaded>
+      {graceField}
+    </ActionDialog>
+  );
+}
+
+export function DeleteDiskDialog({ disk }: { disk: string }) {
+  const [, navigate] = useLocation();
+  const [grace, graceField] = useGrace(disk, true);
+  const path = diskPath(disk);
+  const query = useQuery({
+    queryKey: ["delete-disk-preview", disk],
+    gcTime: 0,
+    queryFn: () =>
+      resultWith(
+        "steps",
+        api.DELETE(DISK, { params: { path, query: { withSnapshots: true, dryRun: true } } }),
+      ),
+  });
+
+  async function run() {
+    const done = await resultWith(
+      "how",
+      api.DELETE(DISK, { params: { path, query: { withSnapshots: true, grace } } }),
+    );
+    navigate("/");
+    return {
+      text: `Deleted ${disk}. ${outcome([done], done.freedBytes)}`,
+      warnings: done.warnings,
+      undo: done.until ? () => undeleteDisk(disk) : undefined,
+    };
+  }
+
+  return (
+    <ActionDialog
+      title={`Delete ${disk} and all its snapshots`}
+      verb="Delete"
+      destructive
+      command={command("disk delete", disk, "--with-snapshots", option("--grace", grace))}
+      ready={query.isSuccess}
+      run={run}
+    >
+      <Loaded query={query}>{(preview) => <DeletePreview previews={[preview]} detailed />}</Loaded>
+      {graceField}
+    </ActionDialog>
+  );
+}

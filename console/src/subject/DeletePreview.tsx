@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Stack } from "@mantine/core";
+import { queryOptions } from "@tanstack/react-query";
+import { api, result, type Schemas } from "../api/client";
+import { count, exactSize, size } from "../format/units";
+import { Bytes, Facts } from "../ui/page";
+import { message } from "../ui/states";
+
+type Preview = Schemas["DeletionPreview"];
+
+const MOST_LINES = 6;
+
+/** The same preview as `varve snapshot delete --dry-run`. */
+export const previewQuery = (snapshots: string[]) =>
+  queryOptions({
+    queryKey: ["delete-preview", snapshots],
+    gcTime: 0,
+    queryFn: () => result(api.POST("/snapshot-deletion-previews", { body: { snapshots } })),
+  });
+
+function describe({
+  action,
+  layers,
+  into,
+  movedBytes,
+  freedBytes,
+}: Schemas["DeletionStep"]): string {
+  const what = layers.length > 2 ? count(layers.length, "layer") : layers.join(" and ");
+  if (action === "keep") return `Keep the data of ${what}, which others still read.`;
+  if (action === "remove") return `Remove ${what}: frees ${size(freedBytes)}.`;
+  return `Merge ${what} into ${into}: copies ${size(movedBytes)}, frees ${size(freedBytes)}.`;
+}
+
+/** What a delete frees and moves. With `detailed`, or if it frees nothing, also its steps. */
+export function DeletePreview({ previews, detailed }: { previews: Preview[]; detailed?: boolean }) {
+  const sum = (field: (preview: Preview) => number) =>
+    previews.reduce((total, each) => total + field(each), 0);
+  const freed = sum((each) => each.freedBytes);
+  const inFile = sum((each) => each.freedInFileBytes);
+  const steps = previews.flatMap((each) => each.steps.map(describe));
+  const lines = [
+    ...steps.slice(0, MOST_LINES),
+    ...(steps.length > MOST_LINES ? [`${count(steps.length - MOST_LINES, "more step")}.`] : []),
+    ...previews.flatMap((each) => each.notes.map(message)),
+  ];
+  return (
+    <Stack gap="xs">
+      <div className="note" data-tone="good">
+        <strong>Deleting frees</strong>
+        <div className="spread">
+          <span className="figure" data-testid="freed">
+            <Bytes value={freed} />
+          </span>
+          <span className="small">{exactSize(freed)}</span>
+        </div>
+      </div>
+      <Facts
+        rows={[
+          ["Data that merges copy", <Bytes key="moved" value={sum((each) => each.movedBytes)} />],
+          ["Freed inside the image", inFile > 0 && <Bytes key="inside" value={inFile} />],
+        ]}
+      />
+      {(detailed || freed === 0) && lines.length > 0 && (
+        <ul className="steps muted small">
+          {[...new Set(lines)].map((line) => (
+            <li key={line}>{line}</li>
+          ))}
+        </ul>
+      )}
+    </Stack>
+  );
+}

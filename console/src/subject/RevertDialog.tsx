@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { snapshotPath } from "../api/address";
+import { api, result, resultWith, type Schemas } from "../api/client";
+import { command, option } from "../format/command";
+import { size, span } from "../format/units";
+import { ActionDialog } from "../ui/dialogs";
+import { useFlag, useText } from "../ui/state";
+import { Loaded, Note } from "../ui/states";
+import { disksWith, isRunning, type Subject, subjectName, vmSnapshot } from "./subject";
+import { nameFromTime } from "./TakeDialog";
+
+const REVERT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/revert";
+
+function Consequence({ previews, keep }: { previews: Schemas["RevertPreview"][]; keep: boolean }) {
+  const changed = previews.filter((each) => each.discardsChanges);
+  if (changed.length === 0)
+    return (
+      <Note tone="good">Nothing was written since the last snapshot, so nothing is lost.</Note>
+    );
+  const seconds = Math.min(...changed.map((each) => each.recoverableSeconds));
+  const title = keep
+    ? "These changes leave the current state, and are kept as a snapshot"
+    : seconds > 0
+      ? `These changes are discarded, and can be recovered for ${span(seconds * 1000)}`
+      : "These changes are lost permanently";
+  return (
+    <Note tone={keep ? "info" : "bad"} title={title}>
+      {changed.map(({ disk, since, changedBytes }) => (
+        <div key={disk}>
+          {disk}: {changedBytes ? size(changedBytes) : "everything"} written{" "}
+          {since ? `since ${since}` : "so far"}
+        </div>
+      ))}
+    </Note>
+  );
+}
+
+export function RevertDialog({ subject, name }: { subject: Subject; name: string }) {
+  const { vm, disk } = subject;
+  const restart = isRunning(subject);
+  const disks = disksWith(subject, name);
+  const query = useQuery({
+    queryKey: ["revert-preview", disks, name],
+    gcTime: 0,
+    queryFn: () =>
+      Promise.all(
+        disks.map((each) =>
+          resultWith(
+            "discardsChanges",
+            api.POST(REVERT, {
+              params: { path: snapshotPath(each, name) },
+              body: { dryRun: true },
+            }),
+          ),
+        ),
+      ),
+  });
+  const [keep, keepInput] = useFlag(true);
+  const [keepName, keepNameInput] = useText(nameFromTime("before-revert"));
+  const keepAs = keep ? keepName : undefined;
+  const memory = Boolean(vmSnapshot(subject, name)?.memoryBytes);
+
+  async function run() {
+    const { warnings } = vm
+      ? await result(
+          api.POST("/vms/{vm}/snapshots/{snapshot}/revert", {
+            params: { path: { vm: vm.name, snapshot: name } },
+            body: { keepAs, restart, background: true },
+          }),
+        )
+      : await result(
+          api.POST(REVERT, { params: { path: snapshotPath(disk, name) }, body: { keepAs } }),
+        );
+    return {
+      text: `Reverted to ${name}.${keepAs ? ` The previous state is ${keepAs}.` : ""}`,
+      warnings,
+    };
+  }
+
+  const line = command(
+    vm ? "vm revert" : "snapshot revert",
+    `${subjectName(subject)}@${name}`,
+    option("--keep-as", keepAs),
+    restart && "--restart",
+  );
+  return (
+    <ActionDialog
+      title={`Revert ${subjectName(subject)} to ${name}`}
+      verb={restart ? "Revert and restart" : "Revert"}
+      command={line}
+      destructive={!keep}
+      ready={query.isSuccess}
+      run={run}
+    >
+      <Loaded query={query}>{(previews) => <Consequence previews={previews} keep={keep} />}</Loaded>
+      {restart && (
+        <Note tone="warn" title="The VM is running">
+          It loses what is only in its memory, and restarts from the snapshot
+          {memory ? "'s saved state" : ""}.
+        </Note>
+      )}
+      <Checkbox label="Keep the current state as a snapshot" data-autofocus {...keepInput} />
+      {keep && <TextInput label="Name of that snapshot" required {...keepNameInput} />}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+import { SegmentedControl } from "@mantine/core";
+import { IconCamera } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { diskPath, diskUrl, vmUrl } from "../api/address";
+import { api, result } from "../api/client";
+import { vmQuery } from "../api/queries";
+import { FilesTab } from "../files/FilesTab";
+import { count, size } from "../format/units";
+import { MapTab } from "../map/MapTab";
+import { ReplicateDialog } from "../settings/Replication";
+import { ScheduleDialog } from "../settings/ScheduleDialog";
+import { TreeTab } from "../tree/TreeTab";
+import { ActionButton } from "../ui/dialogs";
+import { Card, Links, PageTitle, Tag } from "../ui/page";
+import { useUrlState } from "../ui/state";
+import { Empty, Loaded, message, Note } from "../ui/states";
+import { DeleteDiskDialog } from "./DeleteDialog";
+import { disksOf, type Subject, subjectName, subjectReference } from "./subject";
+import { TakeDialog } from "./TakeDialog";
+import { StatusTag } from "./tags";
+
+export function VmPage({ name, tab }: { name: string; tab: string | undefined }) {
+  const [params] = useUrlState();
+  const query = useQuery(vmQuery(name));
+  const vm = query.data;
+  const disks = vm ? disksOf(vm) : [];
+  const disk = disks.find((each) => each === params.get("disk")) ?? disks[0];
+  return (
+    <>
+      <PageTitle
+        title={name}
+        tags={vm && <StatusTag status={vm.status} />}
+        detail={
+          vm && [vm.address, vm.program, count(disks.length, "disk")].filter(Boolean).join(" · ")
+        }
+      >
+        {disk && <Actions subject={{ disk, vm }} />}
+      </PageTitle>
+      <Loaded query={query}>
+        {(vm) => (
+          <>
+            {vm.problem && (
+              <Note tone="bad" title={message(vm.problem)}>
+                {vm.cure}
+              </Note>
+            )}
+            {vm.excluded.length > 0 && (
+              <Note tone="warn" title="Snapshots and reverts leave out these disks">
+                {vm.excluded.map((each) => each.source).join(", ")}
+              </Note>
+            )}
+            {disk ? (
+              <Tabs subject={{ disk, vm }} tab={tab} />
+            ) : (
+              <Card>
+                <Empty title="This VM has no disk in a pool">
+                  Stop it, and move its image into a pool with varve disk adopt.
+                </Empty>
+              </Card>
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+export function DiskPage({ disk, tab }: { disk: string; tab: string | undefined }) {
+  const query = useQuery({
+    queryKey: ["disk", disk],
+    queryFn: () =>
+      result(api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(disk) } })),
+  });
+  const found = query.error ? undefined : query.data;
+  const facts = found && [
+    size(found.size),
+    count(found.depth, "layer"),
+    found.clonedFrom && `clone of ${found.clonedFrom}`,
+  ];
+  return (
+    <>
+      <PageTitle
+        title={disk}
+        tags={found && <Tag>{found.poolKind} storage</Tag>}
+        detail={facts?.filter(Boolean).join(" · ")}
+      >
+        {found && <Actions subject={{ disk }} />}
+      </PageTitle>
+      {found?.problem && <Note tone="bad">{message(found.problem)}</Note>}
+      {query.error && !query.data ? (
+        <Loaded query={query}>{() => null}</Loaded>
+      ) : (
+        <Tabs subject={{ disk }} tab={tab} />
+      )}
+    </>
+  );
+}
+
+function Actions({ subject }: { subject: Subject }) {
+  const what = subjectReference(subject);
+  return (
+    <>
+      {!subject.vm && (
+        <ActionButton size="sm" dialog={<DeleteDiskDialog disk={subject.disk} />}>
+          Delete disk
+        </ActionButton>
+      )}
+      <ActionButton size="sm" dialog={<ReplicateDialog what={what} />}>
+        Replicate
+      </ActionButton>
+      <ActionButton size="sm" dialog={<ScheduleDialog what={what} />}>
+        Schedule
+      </ActionButton>
+      <ActionButton
+        size="sm"
+        variant="filled"
+        leftSection={<IconCamera size={16} />}
+        dialog={<TakeDialog subject={subject} />}
+      >
+        Take snapshot
+      </ActionButton>
+    </>
+  );
+}
+
+function Tabs({ subject, tab }: { subject: Subject; tab: string | undefined }) {
+  const [params, change] = useUrlState();
+  const base = subject.vm ? vmUrl(subject.vm.name) : diskUrl(subject.disk);
+  const query = params.has("disk") ? `?disk=${encodeURIComponent(subject.disk)}` : "";
+  const href = (name?: string) => `${base}${name ? `/${name}` : ""}${query}`;
+  const disks = subject.vm ? disksOf(subject.vm) : [];
+  const Tab = tab === "map" ? MapTab : tab === "files" ? FilesTab : TreeTab;
+  return (
+    <>
+      <Links
+        label={`Views of ${subjectName(subject)}`}
+        current={href(tab)}
+        links={[
+          [href(), "Snapshots"],
+          [href("map"), "Inside the disk"],
+          [href("files"), "Files"],
+        ]}
+      />
+      {disks.length > 1 && (
+        <div className="scroll">
+          <SegmentedControl
+            aria-label="Disk"
+            data={disks}
+            value={subject.disk}
+            onChange={(disk) => change({ disk, path: "", start: "", length: "", volume: "" })}
+          />
+        </div>
+      )}
+      <Tab key={subject.disk} subject={subject} />
+    </>
+  );
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, Radio, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { diskPath } from "../api/address";
+import { api, result } from "../api/client";
+import { command, option } from "../format/command";
+import { ActionDialog } from "../ui/dialogs";
+import { useFlag, useText } from "../ui/state";
+import { message, Note } from "../ui/states";
+import { forbidden, isRunning, type Subject, subjectName, usePool } from "./subject";
+
+/** A snapshot name from the local time, such as `manual-20260131-142500`. */
+export function nameFromTime(prefix: string): string {
+  return `${prefix}-${new Date().toLocaleString("sv").replace(/[-:]/g, "").replace(" ", "-")}`;
+}
+
+export function TakeDialog({ subject }: { subject: Subject }) {
+  const { vm, disk } = subject;
+  const [name, nameInput] = useText(nameFromTime("manual"));
+  const [description, descriptionInput] = useText();
+  const [expires, expiresInput] = useText();
+  const [quiesce, quiesceInput] = useFlag();
+  const [memory, memoryInput] = useFlag();
+  const [compute, setCompute] = useState(false);
+  const pool = usePool(subject);
+  const noStorage = forbidden(pool?.verbs["storage-snapshot"]);
+  const noCompute = forbidden(pool?.verbs["compute-snapshot"]);
+  const stopped = isRunning(subject) ? undefined : "The VM is not running.";
+
+  async function run() {
+    const body = { name, description: description || undefined, expires: expires || undefined };
+    const { warnings } = vm
+      ? await result(
+          api.POST("/vms/{vm}/snapshots", {
+            params: { path: { vm: vm.name } },
+            body: { ...body, quiesce, memory },
+          }),
+        )
+      : await result(
+          api.POST("/pools/{pool}/disks/{disk}/snapshots", {
+            params: { path: diskPath(disk) },
+            body: { ...body, kind: compute ? "compute" : "auto" },
+          }),
+        );
+    return { text: `Took the snapshot ${name}.`, warnings };
+  }
+
+  const line = command(
+    vm ? "vm snapshot" : "snapshot create",
+    `${subjectName(subject)}@${name}`,
+    option("-m", description),
+    option("--expires", expires),
+    option("--kind", compute && "compute"),
+    quiesce && "--quiesce",
+    memory && "--memory",
+  );
+  return (
+    <ActionDialog
+      title={`Take a snapshot of ${subjectName(subject)}`}
+      verb="Take snapshot"
+      command={line}
+      run={run}
+    >
+      <TextInput
+        label="Name"
+        required
+        data-autofocus
+        onFocus={(event) => event.target.select()}
+        {...nameInput}
+      />
+      <TextInput label="Description" {...descriptionInput} />
+      <TextInput
+        label="Expires"
+        placeholder="Never"
+        description="A duration or a date: 72h, 30d, 2027-06-30."
+        {...expiresInput}
+      />
+      {vm ? (
+        <>
+          <Checkbox
+            label="Freeze the guest's file systems"
+            description={stopped ?? "Needs the QEMU guest agent."}
+            disabled={Boolean(stopped) || memory}
+            {...quiesceInput}
+          />
+          <Checkbox
+            label="Save the memory too"
+            description={stopped ?? "A revert then continues where the guest was."}
+            disabled={Boolean(stopped) || quiesce}
+            {...memoryInput}
+          />
+          {noStorage && (
+            <Note title="This will be a compute snapshot, inside the image">
+              {message(noStorage)}
+            </Note>
+          )}
+        </>
+      ) : (
+        <Radio.Group
+          label="Kind"
+          value={compute || noStorage ? "compute" : "storage"}
+          onChange={(kind) => setCompute(kind === "compute")}
+        >
+          <Stack gap="xs" mt={6}>
+            <Radio
+              value="storage"
+              label="Storage snapshot"
+              disabled={Boolean(noStorage)}
+              description={
+                noStorage ? message(noStorage) : "A file of its own (redirect-on-write)."
+              }
+            />
+            <Radio
+              value="compute"
+              label="Compute snapshot"
+              disabled={Boolean(noCompute)}
+              description={noCompute ? message(noCompute) : "Inside the image (copy-on-write)."}
+            />
+          </Stack>
+        </Radio.Group>
+      )}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Stack } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { count, timestamp } from "../format/units";
+import { CloneDialog } from "../subject/CloneDialog";
+import { DeleteSnapshotsDialog } from "../subject/DeleteDialog";
+import { DeletePreview, previewQuery } from "../subject/DeletePreview";
+import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
+import { RevertDialog } from "../subject/RevertDialog";
+import { disksWith, type Subject, vmSnapshot } from "../subject/subject";
+import { CONSISTENCY } from "../subject/tags";
+import { address, type Part } from "../subject/undo";
+import { ActionButton } from "../ui/dialogs";
+import { Bytes, Card, Facts } from "../ui/page";
+import { Loaded, message, Note } from "../ui/states";
+import { type Node, origin } from "./NodeRow";
+
+type Snapshot = Node & { name: string };
+
+function Summary({ nodes }: { nodes: Node[] }) {
+  const here = nodes.find((node) => node.youAreHere);
+  const own = nodes.filter((node) => node.disk === here?.disk);
+  return (
+    <Card title="Space">
+      <Stack className="padded">
+        <Facts
+          rows={[
+            ["Disk size", <Bytes key="size" value={here?.account?.virtualBytes} />],
+            ["Data that it reads", <Bytes key="read" value={here?.account?.referencedBytes} />],
+            ["In its active layer", <Bytes key="active" value={here?.space.dataBytes} />],
+            [
+              "On host, with snapshots",
+              <Bytes
+                key="host"
+                value={own.reduce((sum, node) => sum + node.space.allocatedBytes, 0)}
+              />,
+            ],
+          ]}
+        />
+        <div className="muted">
+          Select snapshots to see exactly what deleting them together frees. Shift selects a range.
+        </div>
+      </Stack>
+    </Card>
+  );
+}
+
+function SnapshotActions({
+  subject,
+  node,
+  parts,
+}: {
+  subject: Subject;
+  node: Snapshot;
+  parts: Part[];
+}) {
+  const { name, hold } = node;
+  const whole = vmSnapshot(subject, name);
+  const partial =
+    subject.vm &&
+    (whole
+      ? whole.problem && message(whole.problem)
+      : "This is a snapshot of one disk, not of the VM. Open that disk's page.");
+  const compute = node.kind === "compute";
+  const storageOnly =
+    compute && "Only a storage snapshot allows this; a compute snapshot is inside its image.";
+  return (
+    <div className="actions">
+      <ActionButton blocked={partial} dialog={<RevertDialog subject={subject} name={name} />}>
+        Revert
+      </ActionButton>
+      <ActionButton
+        blocked={partial}
+        dialog={<CloneDialog subject={subject} snapshot={name} compute={compute} />}
+      >
+        Clone
+      </ActionButton>
+      <ActionButton
+        blocked={storageOnly}
+        dialog={
+          hold ? (
+            <ReleaseDialog name={name} parts={parts} hold={hold} />
+          ) : (
+            <HoldDialog name={name} parts={parts} />
+          )
+        }
+      >
+        {hold ? "Release" : "Hold"}
+      </ActionButton>
+      <ActionButton blocked={storageOnly} dialog={<RenameDialog name={name} parts={parts} />}>
+        Rename
+      </ActionButton>
+      <ActionButton dialog={<DescribeDialog name={name} parts={parts} remark={node.remark} />}>
+        Describe
+      </ActionButton>
+    </div>
+  );
+}
+
+function SnapshotFacts({
+  subject,
+  node,
+  author,
+}: {
+  subject: Subject;
+  node: Snapshot;
+  author: string | undefined;
+}) {
+  const whole = vmSnapshot(subject, node.name);
+  return (
+    <Facts
+      rows={[
+        ["Taken", [timestamp(node.created), origin(node, author)].filter(Boolean).join(" ")],
+        ["Consistency", whole?.reached && CONSISTENCY[whole.reached]],
+        [
+          "Memory",
+          Boolean(whole?.memoryBytes) && <Bytes key="memory" value={whole?.memoryBytes} />,
+        ],
+        [
+          "Data and index",
+          <span key="space">
+            <Bytes value={node.space.dataBytes} /> + <Bytes value={node.space.indexBytes} />
+          </span>,
+        ],
+        [
+          "Held by",
+          node.hold && [node.hold.holder ?? "unknown", node.hold.reason].filter(Boolean).join(": "),
+        ],
+      ]}
+    />
+  );
+}
+
+type Props = {
+  subject: Subject;
+  nodes: Node[];
+  selected: Snapshot[];
+  authors: Map<string, string>;
+  onDeleted: () => void;
+};
+
+export function SelectionPanel({ subject, nodes, selected, authors, onDeleted }: Props) {
+  const parts = selected.flatMap(({ name }) =>
+    disksWith(subject, name).map((disk) => ({ disk, name })),
+  );
+  const held = selected.filter((node) => node.hold).map((node) => node.name);
+  const preview = useQuery({
+    ...previewQuery(parts.map(address)),
+    enabled: parts.length > 0 && held.length === 0,
+  });
+  const [first] = selected;
+  if (!first) return <Summary nodes={nodes} />;
+  const single = selected.length === 1;
+  const blocked =
+    held.length > 0 &&
+    `${held.join(", ")} ${held.length > 1 ? "are" : "is"} held. Release the hold before you delete.`;
+  const disks = new Set(parts.map((part) => part.disk)).size;
+  return (
+    <Card title={single ? first.name : `${count(selected.length, "snapshot")} selected`}>
+      <Stack className="padded">
+        {single && <SnapshotActions subject={subject} node={first} parts={parts} />}
+        {single && (
+          <SnapshotFacts subject={subject} node={first} author={authors.get(first.name)} />
+        )}
+        {blocked ? (
+          <Note tone="warn">{blocked}</Note>
+        ) : (
+          <Loaded query={preview}>{({ previews }) => <DeletePreview previews={previews} />}</Loaded>
+        )}
+        <ActionButton
+          size="sm"
+          variant="light"
+          color="red"
+          blocked={blocked}
+          dialog={
+            <DeleteSnapshotsDialog
+              parts={parts}
+              hasCompute={selected.some((node) => node.kind === "compute")}
+              onDeleted={onDeleted}
+            />
+          }
+        >
+          {disks > 1 ? `Delete from ${disks} disks` : "Delete"}
+        </ActionButton>
+      </Stack>
+    </Card>
+  );
+}

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+import "./tree.css";
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useRef, useState } from "react";
+import { diskPath } from "../api/address";
+import { api, result } from "../api/client";
+import { treeQuery } from "../api/queries";
+import { count, timestamp } from "../format/units";
+import { disksOf, type Subject, subjectName } from "../subject/subject";
+import { Bytes, Card } from "../ui/page";
+import { useUrlState } from "../ui/state";
+import { Loaded, message, Note } from "../ui/states";
+import { Lanes } from "./Lanes";
+import { layOut, passingLanes } from "./layout";
+import { isOwnSnapshot, markerOf, type Node, NodeRow } from "./NodeRow";
+import { SelectionPanel } from "./SelectionPanel";
+import { decodeSelection, encodeSelection } from "./selection";
+
+const REVEAL = 100;
+
+/** Who took each snapshot, as far as the recent audit log tells. */
+function useAuthors(subject: Subject): Map<string, string> {
+  const { pool } = diskPath(subject.disk);
+  const { data } = useQuery({
+    queryKey: ["authors", pool],
+    queryFn: () => result(api.GET("/audit", { params: { query: { pool, limit: 1000 } } })),
+  });
+  const authors = new Map<string, string>();
+  for (const { operation, outcome, subject: address, actor } of data?.records ?? []) {
+    const [owner, name] = address.split("@");
+    const taken =
+      (operation === "createSnapshot" || operation === "snapshotVm") && outcome === "succeeded";
+    if (taken && name && (owner === subject.disk || owner === subjectName(subject)))
+      authors.set(name, actor);
+  }
+  return authors;
+}
+
+/** The recoverable snapshots of all the subject's disks. */
+function useDeleted(subject: Subject) {
+  const disks = subject.vm ? disksOf(subject.vm) : [subject.disk];
+  const { data } = useQuery({
+    queryKey: ["deleted-snapshots"],
+    queryFn: () => result(api.GET("/deleted-snapshots")),
+  });
+  return data?.deleted.filter((each) => disks.includes(each.disk)) ?? [];
+}
+
+function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
+  const [params, change] = useUrlState();
+  const [revealed, setRevealed] = useState<Record<string, number>>({});
+  const anchor = useRef<string>(undefined);
+  const authors = useAuthors(subject);
+  const deleted = useDeleted(subject);
+
+  const selectable = nodes.filter((node) => isOwnSnapshot(node, subject));
+  const names = selectable.map((node) => node.name);
+  const selection = decodeSelection(params, names);
+  const setSelection = (next: Iterable<string>) => change(encodeSelection(new Set(next), names));
+  const alone = selection.size === 1;
+
+  const rows = layOut(nodes, {
+    isHere: (node) => node.youAreHere,
+    startsClone: (node, parent) => node.disk !== parent.disk && node.disk !== subject.disk,
+    isPlain: (node) =>
+      !node.hold && !node.recoverable && !(alone && selection.has(node.name ?? "")),
+    revealed: (group) => revealed[group] ?? 0,
+  });
+  const passing = passingLanes(rows);
+
+  function select(name: string, how: "only" | "toggle" | "range") {
+    const shown = rows.flatMap((row) => (row.kind === "node" ? row.node : row.hidden));
+    const order = shown.filter((node) => isOwnSnapshot(node, subject)).map((node) => node.name);
+    const ends = [order.indexOf(anchor.current ?? name), order.indexOf(name)];
+    anchor.current = name;
+    if (how === "only") setSelection([name]);
+    else if (how === "range" && !ends.includes(-1))
+      setSelection([...selection, ...order.slice(Math.min(...ends), Math.max(...ends) + 1)]);
+    else
+      setSelection(
+        selection.has(name) ? [...selection].filter((each) => each !== name) : [...selection, name],
+      );
+  }
+
+  const all = names.length > 1 && (
+    <Button
+      variant="subtle"
+      size="xs"
+      onClick={() => setSelection(selection.size > 0 ? [] : names)}
+    >
+      {selection.size > 0 ? "Clear selection" : "Select all"}
+    </Button>
+  );
+  return (
+    <div className={selection.size > 0 ? "with-panel selecting" : "with-panel"}>
+      <Card
+        title={names.length > 0 ? count(names.length, "snapshot") : "No snapshots yet"}
+        actions={all}
+      >
+        <div className="tree-head muted small" aria-hidden>
+          <span className="wide-only">On host</span>
+          <span>Delete frees</span>
+        </div>
+        <ol className="tree" aria-label="Snapshot tree">
+          {rows.map((row, index) => {
+            const marker =
+              row.kind === "node" ? markerOf(row.node) : row.kind === "clones" ? "disk" : "none";
+            const lanes = <Lanes row={row} passing={passing[index] ?? []} marker={marker} />;
+            if (row.kind === "node") {
+              const { name, recoverable, disk } = row.node;
+              return (
+                <NodeRow
+                  key={row.key}
+                  node={row.node}
+                  subject={subject}
+                  lanes={lanes}
+                  selected={selection.has(name ?? "")}
+                  author={disk === subject.disk ? authors.get(name ?? "") : undefined}
+                  recoverable={
+                    disk === subject.disk
+                      ? deleted.filter(
+                          (each) =>
+                            each.name === recoverable?.name &&
+                            (each.disk !== disk || each.until === recoverable.until),
+                        )
+                      : []
+                  }
+                  onSelect={(how) => select(name ?? "", how)}
+                />
+              );
+            }
+            const chosen = row.hidden.filter(
+              (node) => isOwnSnapshot(node, subject) && selection.has(node.name),
+            ).length;
+            const times = [row.hidden[0], row.hidden.at(-1)].map(
+              (node) => node && timestamp(node.created),
+            );
+            return (
+              <li key={row.key}>
+                <div className="pick" />
+                {lanes}
+                <div className="grow">
+                  <div>
+                    <Button
+                      variant="light"
+                      size="compact-xs"
+                      onClick={() =>
+                        setRevealed({ ...revealed, [row.key]: (revealed[row.key] ?? 0) + REVEAL })
+                      }
+                    >
+                      {count(
+                        row.hidden.length,
+                        row.kind === "run" ? "more snapshot" : "more clone",
+                      )}
+                    </Button>
+                    {row.kind === "run" && (
+                      <span className="muted small">
+                        {times.join(" to ")}
+                        {chosen > 0 && `, ${chosen} selected`}
+                      </span>
+                    )}
+                  </div>
+                </div>
+                <div className="amount muted wide-only">
+                  <Bytes
+                    value={row.hidden.reduce((sum, node) => sum + node.space.allocatedBytes, 0)}
+                  />
+                </div>
+                <div className="amount" />
+              </li>
+            );
+          })}
+        </ol>
+      </Card>
+      <SelectionPanel
+        subject={subject}
+        nodes={nodes}
+        selected={selectable.filter((node) => selection.has(node.name))}
+        authors={authors}
+        onDeleted={() => setSelection([])}
+      />
+    </div>
+  );
+}
+
+export function TreeTab({ subject }: { subject: Subject }) {
+  // What each delete frees takes longer to count, so the tree appears without it first.
+  const full = useQuery(treeQuery(subject.disk, false));
+  const quick = useQuery({ ...treeQuery(subject.disk, true), enabled: full.isPending });
+  return (
+    <Loaded query={full.isPending ? quick : full}>
+      {(tree) => (
+        <>
+          {subject.vm && tree.problem && <Note tone="bad">{message(tree.problem)}</Note>}
+          <Tree nodes={tree.nodes} subject={subject} />
+        </>
+      )}
+    </Loaded>
+  );
+}

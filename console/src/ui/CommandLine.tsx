@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+import { ActionIcon } from "@mantine/core";
+import { useClipboard } from "@mantine/hooks";
+import { IconCheck, IconCopy } from "@tabler/icons-react";
+
+/** Text to copy: by default, the command that does the same as an action. */
+export function CommandLine({
+  text,
+  label = "Copy the command",
+}: {
+  text: string;
+  label?: string;
+}) {
+  const clipboard = useClipboard();
+  return (
+    <div className="command">
+      <code>{text}</code>
+      <ActionIcon variant="subtle" aria-label={label} onClick={() => clipboard.copy(text)}>
+        {clipboard.copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
+      </ActionIcon>
+    </div>
+  );
+}

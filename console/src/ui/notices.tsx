@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Button, CloseButton } from "@mantine/core";
+import { ApiError } from "../api/client";
+import { refresh } from "../api/queries";
+import type { Tone } from "./page";
+import { message } from "./states";
+import { createStore } from "./store";
+
+/** What an action did. */
+export type Notice = {
+  text: string;
+  warnings?: string[] | undefined;
+  undo?: (() => Promise<Notice>) | undefined;
+};
+
+type Shown = Notice & { id: number; tone: Tone };
+
+const VISIBLE_MILLIS = 6000;
+const MOST = 3;
+const store = createStore<Shown[]>([]);
+let lastId = 0;
+
+function dismiss(id: number) {
+  store.update((all) => all.filter((each) => each.id !== id));
+}
+
+/** A notice with a warning or an undo button stays until it is closed. */
+export function notify(notice: Notice, tone: Tone = notice.warnings?.length ? "warn" : "good") {
+  const id = ++lastId;
+  store.update((all) => [...all.slice(1 - MOST), { ...notice, id, tone }]);
+  if (tone === "good" && !notice.undo) setTimeout(() => dismiss(id), VISIBLE_MILLIS);
+}
+
+export function notifyError(error: Error) {
+  const cure = error instanceof ApiError ? error.cure : undefined;
+  notify({ text: message(error.message), warnings: cure ? [cure] : [] }, "bad");
+}
+
+/** Runs an action that needs no confirmation, and reports its outcome. */
+export function perform(action: () => Promise<Notice>): Promise<void> {
+  return action().then(notify, notifyError).then(refresh);
+}
+
+export function Notices() {
+  return (
+    <div className="notices" role="status" aria-label="Notifications">
+      {store.useValue().map(({ id, tone, text, warnings, undo }) => (
+        <div key={id} className="card" data-tone={tone}>
+          <div className="grow">
+            {text}
+            {warnings?.map((warning) => (
+              <div key={warning} className="muted small">
+                {message(warning)}
+              </div>
+            ))}
+          </div>
+          {undo && (
+            <Button
+              variant="light"
+              size="xs"
+              flex="none"
+              onClick={() => {
+                dismiss(id);
+                void perform(undo);
+              }}
+            >
+              Undo
+            </Button>
+          )}
+          <CloseButton aria-label="Dismiss" onClick={() => dismiss(id)} />
+        </div>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Button, Skeleton, Stack } from "@mantine/core";
+import type { UseQueryResult } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { ApiError } from "../api/client";
+import type { Tone } from "./page";
+
+/** Messages of the API start in lower case, and put field names in backquotes. */
+export function message(text: string): string {
+  return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replaceAll("`", "");
+}
+
+export function Note(props: { tone?: Tone; title?: string; role?: "alert"; children?: ReactNode }) {
+  return (
+    <div className="note" data-tone={props.tone} role={props.role}>
+      {props.title && <strong>{props.title}</strong>}
+      <div>{props.children}</div>
+    </div>
+  );
+}
+
+export function Warnings({ of }: { of: string[] | undefined }) {
+  return of?.map((text) => (
+    <Note key={text} tone="warn">
+      {message(text)}
+    </Note>
+  ));
+}
+
+export function ErrorNote({ error }: { error: Error }) {
+  return (
+    <Note tone="bad" role="alert" title={message(error.message)}>
+      {error instanceof ApiError && error.cure && message(error.cure)}
+    </Note>
+  );
+}
+
+export function Empty(props: { title: string; children?: ReactNode }) {
+  return (
+    <div className="empty">
+      <div className="name">{props.title}</div>
+      <div className="muted">{props.children}</div>
+    </div>
+  );
+}
+
+/**
+ * Shows a query's data, or its loading or error state. Data stays while the server is unreachable,
+ * which the layout reports, but not after the server has refused the query.
+ */
+export function Loaded<T>(props: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
+  const { data, error, refetch } = props.query;
+  const unreachable = error instanceof ApiError && error.status === 0;
+  if (data !== undefined && (!error || unreachable)) return props.children(data);
+  if (error) {
+    return (
+      <Stack className="padded" align="flex-start">
+        <ErrorNote error={error} />
+        <Button variant="default" size="xs" onClick={() => refetch()}>
+          Retry
+        </Button>
+      </Stack>
+    );
+  }
+  return (
+    <Stack className="padded" gap="sm" role="status" aria-label="Loading">
+      {["45%", "85%", "70%"].map((width) => (
+        <Skeleton key={width} height={14} width={width} />
+      ))}
+    </Stack>
+  );
+}
