@@ -2,7 +2,6 @@
 package io.varve.ops.data;
 
 import io.varve.api.ApiException;
-import io.varve.api.Channel;
 import io.varve.api.Download;
 import io.varve.api.Permission;
 import io.varve.api.data.ChangeKind;
@@ -111,10 +110,6 @@ final class Differences {
     DiskAddress first = Addresses.of(request.pool(), request.disk(), request.snapshot());
     States states = states(context, first, request.to(), request.full());
     Diffs diffs = context.varve().diffs();
-    // An HTTP response cannot become an error once it has begun, so refuse now what can be refused.
-    if (context.caller().channel() != Channel.COMMAND) {
-      diffs.ranges(states.from(), states.to(), false, (_, _, _) -> {});
-    }
     DiffSpec spec = new DiffSpec(request.compare(), !request.noChecksum(), request.baseChecksum());
     return new ChangeStream() {
       private @Nullable DiffView sent;

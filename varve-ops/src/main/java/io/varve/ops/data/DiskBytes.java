@@ -2,7 +2,6 @@
 package io.varve.ops.data;
 
 import io.varve.api.ApiException;
-import io.varve.api.Channel;
 import io.varve.api.Download;
 import io.varve.api.data.ClearRange;
 import io.varve.api.data.ClearedRange;
@@ -28,15 +27,6 @@ final class DiskBytes {
   static Download read(ReadDisk request, OperationContext context) {
     DiskAddress source = Addresses.of(request.pool(), request.disk(), request.snapshot());
     DiskData data = context.varve().data();
-    // An HTTP response cannot become an error once it has begun, so refuse now what can be refused.
-    if (context.caller().channel() != Channel.COMMAND) {
-      data.read(
-          source, request.offset(), Math.min(0, request.length()), OutputStream.nullOutputStream());
-      long size = DiskMaps.size(context.varve(), source);
-      if (request.length() > size - request.offset()) {
-        data.read(source, request.offset(), request.length(), OutputStream.nullOutputStream());
-      }
-    }
     return new Download() {
       @Override
       public String name() {

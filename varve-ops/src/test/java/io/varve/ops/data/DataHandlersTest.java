@@ -187,23 +187,4 @@ class DataHandlersTest {
                 new WriteDisk("p", "a", 0, null, null, null, false)))
         .hasMessageContaining("standard input");
   }
-
-  @Test
-  void aDownloadIsRefusedBeforeItBegins() {
-    assertThat(
-            OpsBed.refusal(() ->
-                bed.call(OPERATOR, DataOperations.READ, new ReadDisk("p", "a", null, 8 * MIB, 1))))
-        .isEqualTo("invalid-request");
-    assertThat(
-            OpsBed.refusal(
-                () -> bed.call(OPERATOR, DataOperations.READ, new ReadDisk("p", "a", null, -1, 1))))
-        .isEqualTo("invalid-request");
-    assertThat(
-            OpsBed.refusal(() ->
-                bed.call(
-                    OPERATOR,
-                    DataOperations.STREAM_CHANGES,
-                    new StreamChanges("p", "a", "none", null, true, false, false, false))))
-        .isEqualTo("snapshot-not-found");
-  }
 }

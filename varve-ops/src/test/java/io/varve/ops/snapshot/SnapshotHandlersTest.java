@@ -4,6 +4,9 @@ package io.varve.ops.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.disk.Deletion;
+import io.varve.api.disk.DiskList;
+import io.varve.api.disk.DiskOperations;
+import io.varve.api.disk.ListDisks;
 import io.varve.api.snapshot.CreateSnapshot;
 import io.varve.api.snapshot.DeleteSnapshot;
 import io.varve.api.snapshot.DiskTreeList;
@@ -17,6 +20,7 @@ import io.varve.api.snapshot.Snapshot;
 import io.varve.api.snapshot.SnapshotNode;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.ops.OpsBed;
+import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -71,6 +75,16 @@ class SnapshotHandlersTest {
     assertThat(nodes.get(1).recoverable()).isEqualTo(new Recoverable("gone", deletion.until()));
     assertThat(nodes.get(1).account()).isNull();
     assertThat(nodes.get(2).account()).isNotNull();
+  }
+
+  @Test
+  void aRemoteClientReadsTheSameResults() {
+    take("s", "text");
+    DiskTreeList trees = list(null, null, null);
+    DiskList disks = bed.call(DiskOperations.LIST, new ListDisks(null, null, false, null, null));
+
+    assertThat(ApiJson.result(SnapshotOperations.LIST, ApiJson.tree(trees))).isEqualTo(trees);
+    assertThat(ApiJson.result(DiskOperations.LIST, ApiJson.tree(disks))).isEqualTo(disks);
   }
 
   @Test
