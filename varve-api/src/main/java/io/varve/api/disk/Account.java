@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.disk;
 
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -12,6 +14,7 @@ public record Account(
     @Doc("The part that nothing else reads.") long exclusiveBytes,
     @Doc("The part that others read too.") long sharedBytes,
     @Doc("The disks and snapshots that share data with it; null in lists.")
+        @JsonSetter(nulls = Nulls.SET)
         @Nullable List<String> sharedWith,
     @Doc("Its own qcow2 tables.") long indexBytes,
     @Doc("Space that its own file takes.") long allocatedBytes,

@@ -2,7 +2,9 @@
 package io.varve.api.disk;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,5 +16,7 @@ public record DiskDetails(
     @Doc("Present in a single disk that has more layers than its pool's limit.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable String depthWarning,
-    @Doc("Present in a single disk.") @JsonInclude(JsonInclude.Include.NON_NULL)
+    @Doc("Present in a single disk.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @JsonSetter(nulls = Nulls.SET)
         @Nullable List<DiskAttachment> attachments) {}
