@@ -56,9 +56,10 @@ abstract class FrontEndContract {
   }
 
   private static byte[] read(BlockDevice device, long offset, int length) throws IOException {
-    ByteBuffer bytes = filled(-1, length);
-    device.read(offset, bytes);
-    return bytes.array();
+    byte[] bytes = new byte[length];
+    Arrays.fill(bytes, (byte) -1);
+    device.read(offset, ByteBuffer.wrap(bytes));
+    return bytes;
   }
 
   @Test
