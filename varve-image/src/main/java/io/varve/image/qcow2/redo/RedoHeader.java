@@ -45,12 +45,14 @@ public record RedoHeader(UUID log, UUID disk, long boot, FileKey file, String pa
     if (in.getLong(0) != MAGIC || length < 0 || length > BYTES - PATH_AT) {
       return null;
     }
+    byte[] path = new byte[length];
+    in.get(PATH_AT, path);
     return new RedoHeader(
         new UUID(in.getLong(8), in.getLong(16)),
         new UUID(in.getLong(24), in.getLong(32)),
         in.getLong(40),
         new FileKey(in.getLong(48), in.getLong(56)),
-        new String(in.array(), PATH_AT, length, UTF_8));
+        new String(path, UTF_8));
   }
 
   long salt() {
