@@ -30,7 +30,7 @@ public final class CommandTree {
   private static final Set<String> WHOLE_TREE = Set.of("help", "completion");
 
   /// The global options that take a value. The launcher has the same list.
-  static final Set<String> OPTIONS_WITH_VALUES =
+  private static final Set<String> OPTIONS_WITH_VALUES =
       Set.of("--home", "--server", "--fingerprint", "--ca");
 
   private CommandTree() {}

@@ -65,7 +65,7 @@ final class RemoteServer {
           ca.isEmpty()
               ? "the server cannot be verified without --fingerprint or --ca"
               : "both a fingerprint and a CA are given",
-          "give either the fingerprint that 'varve serve --https' prints (--fingerprint or"
+          "give either the fingerprint that the server prints at its start (--fingerprint or"
               + " VARVE_FINGERPRINT), or a CA file (--ca or VARVE_CA)");
     }
     try {

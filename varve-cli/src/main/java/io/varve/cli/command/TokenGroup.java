@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
     name = "token",
     description = {
       "Manages tokens for the API on the network.",
-      "Each request to 'varve serve --https' needs one. The Unix socket needs none.",
+      "Each request over HTTPS needs one. The Unix socket needs none.",
     },
     footerHeading = "%nExample:%n",
     footer = "  varve token create portal --role operator",

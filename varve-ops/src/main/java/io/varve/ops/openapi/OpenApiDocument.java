@@ -88,7 +88,7 @@ public final class OpenApiDocument {
         .putObject("token")
         .put("type", "http")
         .put("scheme", "bearer")
-        .put("description", "A token from `varve token create`.");
+        .put("description", "A token from `POST /tokens` or the command line.");
     components
         .putObject("responses")
         .set(

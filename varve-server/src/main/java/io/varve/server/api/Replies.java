@@ -22,6 +22,9 @@ final class Replies {
   private static final String JSON = "application/json; charset=UTF-8";
   private static final String PROBLEM = "application/problem+json; charset=UTF-8";
 
+  private static final String SEE_FIELDS =
+      "See the fields of this request: GET " + ApiProtocol.BASE_PATH + "/openapi.";
+
   /// Proxies refuse a response with large headers.
   private static final int WARNING_HEADER_BYTES = 3000;
 
@@ -44,7 +47,11 @@ final class Replies {
   }
 
   static void problem(HttpExchange exchange, Problem problem) throws IOException {
-    exchange.send(problem.status(), PROBLEM, bytes(problem));
+    Problem shown =
+        problem.status() == 400 && problem.cure() == null
+            ? Problem.of(400, problem.code(), problem.detail(), SEE_FIELDS, problem.exitCode())
+            : problem;
+    exchange.send(shown.status(), PROBLEM, bytes(shown));
   }
 
   static byte[] bytes(Problem problem) {

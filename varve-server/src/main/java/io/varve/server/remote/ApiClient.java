@@ -64,7 +64,7 @@ public final class ApiClient implements Client {
     } catch (NotConnectedException e) {
       String cure =
           e.getCause() instanceof SSLException
-              ? "Use the fingerprint that 'varve serve --https' prints, or a CA and a host name"
+              ? "Use the fingerprint that the server prints at its start, or a CA and a host name"
                   + " that match its certificate."
               : "Check the address, and that the server is running.";
       throw new ApiException(Problem.of(503, "no-server", String.valueOf(e.getMessage()), cure), e);

@@ -33,7 +33,7 @@ public record Fingerprint(String hex) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
           "'" + text + "' is not a SHA-256 fingerprint",
-          "Use the 64 hexadecimal digits that 'varve serve --https' prints.");
+          "Use the 64 hexadecimal digits that the server prints at its start.");
     }
     return new Fingerprint(hex);
   }
