@@ -348,9 +348,9 @@ class ServedDiskIT {
 
       assertThat(text.replace("disk=\"" + bed.key("a") + '"', "a"))
           .contains(
-              "varve_disk_written_bytes_total{a} 8192\n",
-              "varve_disk_read_bytes_total{a} 4096\n",
-              "varve_disk_chain_depth{a} 2\n",
+              "varve_disk_written_bytes_total{a} 8192.0\n",
+              "varve_disk_read_bytes_total{a} 4096.0\n",
+              "varve_disk_chain_depth{a} 2.0\n",
               "varve_vm_pause_seconds_count{a} 1\n")
           .containsPattern("varve_disk_request_duration_seconds_count\\{a,\\w+=\"write\"} 1\n");
     }

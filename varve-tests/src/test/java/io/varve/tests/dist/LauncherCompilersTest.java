@@ -116,6 +116,7 @@ class LauncherCompilersTest {
     "@arguments, true",
     "vm clone a b, false",
     "--home upkeep disk list, false",
+    "--server upkeep --fingerprint check --ca io disk list, false",
     "disk show send, false",
     "help disk send, false",
     "disk send --help, false",
