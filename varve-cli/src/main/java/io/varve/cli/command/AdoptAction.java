@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
       "",
       "Each backing file must be recorded with its format (-F qcow2). Adopt disks that share a"
           + " backing file together (--also). Name backing files in other directories as further"
-          + " FILEs.",
+          + " FILEs. With --server, each FILE is a path on the server.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -48,7 +48,8 @@ import picocli.CommandLine.Parameters;
 final class CopyGroup {
   private static final String SOURCE =
       "a disk, pool or VM; prefix an ambiguous name with disk:, pool: or vm:";
-  private static final String DESTINATION = "POOL on this host, or HOST:POOL through ssh";
+  private static final String DESTINATION =
+      "POOL on this host, or HOST:POOL through ssh; with --server, as seen from the server";
 
   /// Sends disks.
   @Command(

@@ -67,7 +67,7 @@ final class PoolGroup {
         "External storage supports compute snapshots (internal snapshots).",
         "",
         "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in DIR. External",
-        "storage is not modified.",
+        "storage is not modified. With --server, DIR is a path on the server.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -212,7 +212,7 @@ final class PoolGroup {
         "Rebuilds the metadata of a pool from its files. Disks, snapshots and their tree are",
         "recovered; nothing is deleted or copied. Give a pool name, or the directory of a",
         "virtual pool that is unknown or has moved. It asks for confirmation if the pool has",
-        "disks.",
+        "disks. With --server, DIR is a path on the server.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

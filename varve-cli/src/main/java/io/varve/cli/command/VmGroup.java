@@ -47,7 +47,7 @@ final class VmGroup {
         "Plain QEMU needs a monitor that only Varve uses: add -qmp unix:SOCKET,server=on,wait=off"
             + " to its command line. A libvirt domain needs only its name; Varve records its UUID"
             + " and follows renames. Run Varve as a user who may open the socket or connect to"
-            + " libvirt.",
+            + " libvirt. With --server, sockets and domains are those of the server.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -52,12 +52,14 @@ final class VmSnapshots {
 
   /// The VM's snapshots by time: names that all disks have, snapshots of the VM that some current
   /// disks are not part of, and those of which a disk has lost its part.
-  List<VmSnapshotView> of(List<Resolver.Found> disks) throws IOException {
+  ///
+  /// @param byMember from [#byMember]; one serves all VMs of a list
+  List<VmSnapshotView> of(List<Resolver.Found> disks, Map<UUID, SavedVmState> byMember)
+      throws IOException {
     if (disks.isEmpty()) {
       return List.of();
     }
     List<Map<String, Named>> own = named(disks);
-    Map<UUID, SavedVmState> byMember = byMember();
     Map<String, Named> names = new LinkedHashMap<>();
     own.forEach(each -> each.forEach(names::putIfAbsent));
     Set<SavedVmState> shown = new HashSet<>();
@@ -77,9 +79,10 @@ final class VmSnapshots {
       }
     }
     views = inTree(disks, views);
-    Set<UUID> there = new HashSet<>();
+    Set<UUID> there = new LinkedHashSet<>();
     own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
-    for (SavedVmState state : new LinkedHashSet<>(byMember.values())) {
+    for (SavedVmState state :
+        there.stream().map(byMember::get).filter(Objects::nonNull).distinct().toList()) {
       String lost = shown.contains(state) ? null : lost(state, there);
       if (lost != null) {
         views.add(view(state, state.record().name(), lost, 0));
@@ -156,7 +159,8 @@ final class VmSnapshots {
     return new Coverage(state, with, without, detached);
   }
 
-  private Map<UUID, SavedVmState> byMember() throws IOException {
+  /// The saved states of all VMs, by the id of each of their snapshots.
+  Map<UUID, SavedVmState> byMember() throws IOException {
     Map<UUID, SavedVmState> byMember = new LinkedHashMap<>();
     for (SavedVmState state : states.all()) {
       members(state).forEach(member -> byMember.put(member, state));

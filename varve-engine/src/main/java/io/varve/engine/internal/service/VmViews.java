@@ -5,6 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
@@ -20,6 +21,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 
 /// Builds the views of VMs, including unreachable ones.
 final class VmViews {
@@ -34,6 +37,19 @@ final class VmViews {
   }
 
   VmView view(VmRegistry.Entry known) throws IOException {
+    return view(known, snapshots.byMember());
+  }
+
+  List<VmView> views(List<VmRegistry.Entry> entries) throws IOException {
+    Map<UUID, SavedVmState> states = entries.isEmpty() ? Map.of() : snapshots.byMember();
+    List<VmView> views = new ArrayList<>();
+    for (VmRegistry.Entry entry : entries) {
+      views.add(view(entry, states));
+    }
+    return views;
+  }
+
+  private VmView view(VmRegistry.Entry known, Map<UUID, SavedVmState> states) throws IOException {
     String name = known.name();
     try (Runner runner = parts.runners().connectGuest(name)) {
       VmInventory inventory = VmInventory.of(parts, runner);
@@ -50,7 +66,7 @@ final class VmViews {
           all.saved() == null ? VmStatus.valueOf(all.state().name()) : VmStatus.SAVED,
           throughServer && all.state() != VmState.OFF ? "varve serve" : runner.vm().program(),
           all.local().stream().map(VmViews::view).toList(),
-          snapshots.of(all.inPools()),
+          snapshots.of(all.inPools(), states),
           Call.unfinished(name),
           Call.cure(name),
           all.excluded());
@@ -58,7 +74,8 @@ final class VmViews {
       return unreachable(
           parts.runners().registry().find(name).orElse(known),
           Problems.of(e),
-          e instanceof VmGoneException);
+          e instanceof VmGoneException,
+          states);
     }
   }
 
@@ -69,7 +86,8 @@ final class VmViews {
   }
 
   /// @param gone nothing listens at its address: it is off, unless a program has one of its disks
-  private VmView unreachable(VmRegistry.Entry entry, VarveException problem, boolean gone)
+  private VmView unreachable(
+      VmRegistry.Entry entry, VarveException problem, boolean gone, Map<UUID, SavedVmState> states)
       throws IOException {
     List<Resolver.Found> last = disks.recordedDisks(entry);
     List<VmDiskView> views = new ArrayList<>();
@@ -87,7 +105,7 @@ final class VmViews {
           VmStatus.valueOf(ServedGuests.stateBehind(entry).name()),
           null,
           views,
-          snapshots.of(last),
+          snapshots.of(last, states),
           Call.unfinished(entry.name()),
           Call.cure(entry.name()));
     }
@@ -98,7 +116,7 @@ final class VmViews {
         VmStatus.UNREACHABLE,
         null,
         views,
-        snapshots.of(last),
+        snapshots.of(last, states),
         why.reason(),
         why.cure().isEmpty() ? null : why.cure());
   }

@@ -141,11 +141,7 @@ final class VmsImpl implements Vms {
   public List<VmView> list() {
     return Problems.guard(() -> {
       disks.settle(null);
-      List<VmView> views = new ArrayList<>();
-      for (VmRegistry.Entry entry : runners().registry().listed()) {
-        views.add(view(entry));
-      }
-      return views;
+      return views.views(runners().registry().listed());
     });
   }
 
