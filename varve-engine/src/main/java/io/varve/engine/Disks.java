@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
+import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -52,6 +53,12 @@ public interface Disks {
   /// Finishes or undoes what a program that died left of a verb on the disk, as each verb does
   /// first. [#show] only tells of it.
   default void finish(DiskAddress disk) {}
+
+  /// The active layer and the depth of the chain. Unlike [#show], it need not read any layer.
+  default ChainSummary chain(DiskAddress disk) {
+    DiskView view = show(disk);
+    return new ChainSummary(view.pool(), view.name(), view.poolKind(), view.file(), view.depth());
+  }
 
   /// The file that a VM opens as this disk, after [#finish].
   ///

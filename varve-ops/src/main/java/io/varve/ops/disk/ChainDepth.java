@@ -4,7 +4,9 @@ package io.varve.ops.disk;
 import io.varve.api.disk.ChainStatus;
 import io.varve.api.disk.ShowChain;
 import io.varve.api.pool.PoolKind;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.Attachments;
@@ -22,7 +24,8 @@ final class ChainDepth {
   private ChainDepth() {}
 
   static ChainStatus show(ShowChain request, OperationContext context) {
-    DiskView disk = context.varve().disks().show(Addresses.disk(request.pool(), request.disk()));
+    ChainSummary disk =
+        context.varve().disks().chain(Addresses.disk(request.pool(), request.disk()));
     return new ChainStatus(
         disk.address(),
         Enums.convert(disk.poolKind(), PoolKind.class),
@@ -31,7 +34,7 @@ final class ChainDepth {
         advice(context.varve(), disk, request));
   }
 
-  private static @Nullable String advice(Varve varve, DiskView disk, ShowChain request) {
+  private static @Nullable String advice(Varve varve, ChainSummary disk, ShowChain request) {
     int limit = varve.pools().compaction(disk.pool()).softDepth();
     if (disk.depth() <= (limit == 0 ? DEFAULT_LIMIT : limit) || isServed(varve, disk)) {
       return null;
@@ -39,27 +42,34 @@ final class ChainDepth {
     String snapshot = request.snapshot();
     if (request.vm()
         || (snapshot != null
-            && varve.vms().stateOf(DiskResults.address(disk).at(snapshot)).isPresent())) {
+            && varve
+                .vms()
+                .stateOf(DiskAddress.disk(disk.pool(), disk.disk()).at(snapshot))
+                .isPresent())) {
       return ("%s has %d layers, and its VM opens each: QEMU is slow from 100 on, and crashes"
               + " from 900 on. Delete snapshots that are not needed; their layers merge"
               + " while the VM runs. Or give it a disk without snapshots: varve clone full"
               + " %s NEW")
           .formatted(disk.address(), disk.depth(), disk.address());
     }
-    String warning = aboveLimit(varve, disk);
+    String warning = aboveLimit(varve, disk.pool(), disk.depth());
     return warning == null ? null : disk.address() + " has " + warning;
   }
 
-  private static boolean isServed(Varve varve, DiskView disk) {
-    return Attachments.of(varve).isAttached(DiskResults.address(disk));
+  private static boolean isServed(Varve varve, ChainSummary disk) {
+    return Attachments.of(varve).isAttached(DiskAddress.disk(disk.pool(), disk.disk()));
   }
 
   /// Null if the disk is within its pool's limit.
   static @Nullable String aboveLimit(Varve varve, DiskView disk) {
-    CompactionPolicy policy = varve.pools().compaction(disk.pool());
-    return policy.isDeep(disk.depth())
+    return aboveLimit(varve, disk.pool(), disk.depth());
+  }
+
+  private static @Nullable String aboveLimit(Varve varve, String pool, int depth) {
+    CompactionPolicy policy = varve.pools().compaction(pool);
+    return policy.isDeep(depth)
         ? "%d layers, more than the limit of %d (--compact-depth): delete snapshots that are not needed"
-            .formatted(disk.depth(), policy.softDepth())
+            .formatted(depth, policy.softDepth())
         : null;
   }
 }

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.merge.Reaper;
+import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
@@ -28,6 +29,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LayerUse;
 import io.varve.engine.internal.verb.MakeDisk;
 import io.varve.engine.internal.verb.Resize;
+import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
@@ -228,6 +230,26 @@ final class DisksImpl implements Disks {
       return DiskViews.marked(
           told(view, found.disk(), new ChainHealth(found.site(), family, parts.spaces())));
     });
+  }
+
+  @Override
+  public ChainSummary chain(DiskAddress disk) {
+    return Problems.guard(() ->
+        Call.asOneLook(() -> {
+          Resolver.Found found = parts.resolver().disk(disk);
+          PoolRow pool = found.site().row();
+          UUID active = found.disk().activeLayer();
+          List<LayerRow> chain =
+              parts.context().read(tx -> Family.read(tx, found.disk().family())).chain(active);
+          return chain.isEmpty()
+              ? Disks.super.chain(disk)
+              : new ChainSummary(
+                  pool.name(),
+                  found.disk().name(),
+                  pool.kind(),
+                  found.site().file(Layers.active(parts.context(), found.disk())),
+                  chain.size());
+        }));
   }
 
   @Override
