@@ -13,6 +13,7 @@ import io.varve.server.remote.HttpTransport;
 import io.varve.server.tls.ServerTrust;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -58,8 +59,12 @@ final class ApiBed implements AutoCloseable {
         Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withSteps(this::atStep));
     pool("p", "a");
     start();
+    loadValidator(unix());
+  }
+
+  private static void loadValidator(HttpTransport server) throws IOException {
     if (validator == null) {
-      try (var response = unix().send("GET", "/api/v1/openapi", Map.of(), null)) {
+      try (var response = server.send("GET", "/api/v1/openapi", Map.of(), null)) {
         validator =
             new OpenApiValidator(
                 new String(response.body().readAllBytes(), StandardCharsets.UTF_8));
@@ -75,7 +80,8 @@ final class ApiBed implements AutoCloseable {
   }
 
   private void start() throws IOException {
-    HttpsOptions https = new HttpsOptions(new InetSocketAddress("127.0.0.1", 0), null, null);
+    HttpsOptions https =
+        new HttpsOptions(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), null, null);
     InstantSource clock = () -> Instant.now().plus(clockOffset);
     server =
         DiskServer.start(

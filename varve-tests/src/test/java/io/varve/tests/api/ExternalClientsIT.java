@@ -129,7 +129,7 @@ class ExternalClientsIT extends ApiTest {
             """
                 .formatted(RULES, token, bed.certificate(), bed.server.url().getAuthority()));
     String address;
-    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
       address = "127.0.0.1:" + free.getLocalPort();
     }
     Path log = folder.resolve("prometheus.log");
@@ -152,13 +152,12 @@ class ExternalClientsIT extends ApiTest {
               "http://" + address + "/api/v1/query",
               "--data-urlencode",
               "query=varve_disk_damaged == 1 or varve_disk_info");
-      String answer;
-      while (!(answer = ToolRun.of(query).out()).contains("varve_disk_damaged")) {
+      while (!ToolRun.of(query).out().contains("varve_disk_damaged")) {
         assertThat(prometheus.waitFor(250, TimeUnit.MILLISECONDS))
             .as(Files.readString(log))
             .isFalse();
       }
-      assertThat(JsonMapper.shared().readTree(answer).at("/data/result"))
+      assertThat(JsonMapper.shared().readTree(ToolRun.of(query).out()).at("/data/result"))
           .map(each ->
               each.at("/metric/__name__").asString() + " " + each.at("/metric/name").asString())
           .containsExactlyInAnyOrder("varve_disk_damaged p/broken", "varve_disk_info p/a");

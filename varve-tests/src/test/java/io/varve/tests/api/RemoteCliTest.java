@@ -14,6 +14,7 @@ import io.varve.server.tls.ServerCertificate;
 import io.varve.server.tls.ServerTrust;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -157,7 +158,9 @@ class RemoteCliTest extends ApiTest {
     Cli cli = remote(Map.of("VARVE_TOKEN", "varve_ci_" + "0".repeat(64)));
     Path otherCa =
         SelfSignedCertificate.in(
-                folder.resolve("other"), new InetSocketAddress("127.0.0.1", 0), Instant.now())
+                folder.resolve("other"),
+                new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0),
+                Instant.now())
             .file();
     Map.of(
             "--server " + url, "--fingerprint or --ca",
