@@ -12,7 +12,7 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/// The layout of help. A command describes its own options and lists the global ones on one line. A
+/// The layout of help. A command describes its own options and lists the global ones by name. A
 /// group shows the first sentence of each command.
 final class Help {
   private static final String COMMON = "commonOptions";
@@ -160,6 +160,7 @@ final class Help {
         names.append(names.isEmpty() ? "" : " ").append(option.longestName());
       }
     }
-    return "%nGlobal options:%n  %s%n  (see varve --help)%n".formatted(names);
+    String lines = String.join("\n  ", Words.wrap(names + " (see varve --help)", WIDTH - 2));
+    return "%nGlobal options:%n  %s%n".formatted(lines);
   }
 }
