@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.engine;
 
+import io.varve.engine.model.JobState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
@@ -110,8 +111,7 @@ final class StaleHost {
       EngineConfig config = config(which);
       try (Varve varve = Varve.open(config)) {
         varve.pools().create(PoolSpec.virtual("p", which.pool()));
-        varve.disks().create("p", "a", DiskSpec.of(16L * BLOCK));
-        write(varve, 0, 8, 1);
+        varve.disks().create("p", "a", DiskSpec.of(64L * BLOCK)); write(varve, 0, 32, 1);
         take(varve, "s");
         write(varve, 1, 1, 2);
       }
@@ -134,7 +134,8 @@ final class StaleHost {
       which.operation.accept(varve);
       return which + " succeeded";
     } catch (VarveException e) {
-      return which + " " + e.code();
+      e.printStackTrace();
+ return which + " " + e.code();
     }
   }
 
@@ -166,7 +167,7 @@ final class StaleHost {
   }
 
   private static void merge(Varve varve) {
-    varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs());
+    assertThat(varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs())).singleElement().matches(job -> job.state() == JobState.DONE);
   }
 
   private static void take(Varve varve, String name) {
