@@ -56,7 +56,7 @@ final class StaleWriterScenarios {
   private @Nullable FakeVm vm;
   private SnapshotKindChoice kind = SnapshotKindChoice.AUTO;
   private boolean damaged;
- private String failingStep = "";
+  private String failingStep = "";
 
   StaleWriterScenarios(TestBed bed, Path root) {
     this.bed = bed;
@@ -195,8 +195,11 @@ final class StaleWriterScenarios {
         p ->
             p.twoHosts()
                 .then(v -> v.snapshots().create(at("a"), "new", SnapshotKindChoice.COMPUTE)));
-    add(all, "resize a disk that keeps its file", p -> p.twoHosts().then(v -> v.disks().resize(at("a"), 32 * BLOCK, false)));
- add(all, "compute revert", p -> p.twoHosts().then(v -> v.snapshots().revert(at("a@s"), null)));
+    add(
+        all,
+        "resize a disk that keeps its file",
+        p -> p.twoHosts().then(v -> v.disks().resize(at("a"), 32 * BLOCK, false)));
+    add(all, "compute revert", p -> p.twoHosts().then(v -> v.snapshots().revert(at("a@s"), null)));
     add(all, "compute delete", p -> p.twoHosts().then(v -> v.snapshots().delete(at("a@s"))));
     add(all, "unregister", p -> p.external().then(v -> v.disks().unregister(at("e"))));
     add(
@@ -230,8 +233,14 @@ final class StaleWriterScenarios {
   /// Here the process that recovers is the one that loses its locks.
   private static void recoveries(List<Scenario> all) {
     Consumer<Varve> finish = v -> v.disks().finish(at("a"));
- // It deletes the clone, whereas the successor completes it.
- add(all, "roll back after a failure", p -> { p.chain().failingStep = "commit"; return v -> v.clones().fast(at("a@s"), "b"); });
+    // It deletes the clone, whereas the successor completes it.
+    add(
+        all,
+        "roll back after a failure",
+        p -> {
+          p.chain().failingStep = "commit";
+          return v -> v.clones().fast(at("a@s"), "b");
+        });
     add(
         all,
         "roll back a snapshot",
@@ -268,7 +277,9 @@ final class StaleWriterScenarios {
   }
 
   /// True for the step at which the operation is to fail.
-  boolean failsAt(String step) { return failingStep.equals(step); }
+  boolean failsAt(String step) {
+    return failingStep.equals(step);
+  }
 
   /// A VM cannot go on once its host has lost its image locks.
   void stopVm() throws IOException {

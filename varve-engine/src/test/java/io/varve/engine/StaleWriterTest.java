@@ -44,8 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// ([Eviction]), which recovers and acknowledges new changes. Then the operation resumes, and must
 /// not change a single file.
 class StaleWriterTest {
- private static final String ON_PURPOSE = "fails on purpose";
-
+  private static final String ON_PURPOSE = "fails on purpose";
 
   @TempDir(factory = MemoryFolder.class)
   Path folder;
@@ -131,7 +130,7 @@ class StaleWriterTest {
     private final List<Position> trace = new ArrayList<>();
     private int positions;
     private int steps;
- 
+
     private boolean lostPoolLock;
     private String step = "start";
     private String where = "not reached";
@@ -152,8 +151,11 @@ class StaleWriterTest {
       steps++;
       // The confirmation that precedes this call belongs to the new step.
       if (!trace.isEmpty()) {
-        trace.add(new Position(steps, trace.removeLast().files())); }
- if (pool.failsAt(name)) { throw new IllegalStateException(ON_PURPOSE); }
+        trace.add(new Position(steps, trace.removeLast().files()));
+      }
+      if (pool.failsAt(name)) {
+        throw new IllegalStateException(ON_PURPOSE);
+      }
     }
 
     @Override
@@ -210,10 +212,14 @@ class StaleWriterTest {
     }
 
     /// Returns the contents after the operation has succeeded.
- Map<String, ByteBuffer> runUndisturbed() throws IOException { VarveException failure = operate(); if (failure != null) {
- assertThat(failure).hasMessageContaining(ON_PURPOSE);
- operation.accept(bed.varve);
- } return skip(); }
+    Map<String, ByteBuffer> runUndisturbed() throws IOException {
+      VarveException failure = operate();
+      if (failure != null) {
+        assertThat(failure).hasMessageContaining(ON_PURPOSE);
+        operation.accept(bed.varve);
+      }
+      return skip();
+    }
 
     /// Returns the contents without running the operation.
     Map<String, ByteBuffer> skip() throws IOException {

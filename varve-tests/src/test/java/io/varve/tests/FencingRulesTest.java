@@ -86,7 +86,8 @@ class FencingRulesTest {
   /// Holes are punched by a layer, through the descriptor with which it was opened.
   @Test
   void nothingPunchesHolesDirectly() {
-    assertThat(callersOf("(\\w*Storage)\\.punch", "AllocateMode\\.(PUNCH_HOLE|ZERO_RANGE)")).isEmpty();
+    assertThat(callersOf("(\\w*Storage)\\.punch", "AllocateMode\\.(PUNCH_HOLE|ZERO_RANGE)"))
+        .isEmpty();
   }
 
   @Test

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.engine;
 
-import io.varve.engine.model.JobState;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
@@ -13,6 +12,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.ThreeHosts;
@@ -111,7 +111,8 @@ final class StaleHost {
       EngineConfig config = config(which);
       try (Varve varve = Varve.open(config)) {
         varve.pools().create(PoolSpec.virtual("p", which.pool()));
-        varve.disks().create("p", "a", DiskSpec.of(64L * BLOCK)); write(varve, 0, 32, 1);
+        varve.disks().create("p", "a", DiskSpec.of(64L * BLOCK));
+        write(varve, 0, 32, 1);
         take(varve, "s");
         write(varve, 1, 1, 2);
       }
@@ -135,7 +136,7 @@ final class StaleHost {
       return which + " succeeded";
     } catch (VarveException e) {
       e.printStackTrace();
- return which + " " + e.code();
+      return which + " " + e.code();
     }
   }
 
@@ -167,7 +168,9 @@ final class StaleHost {
   }
 
   private static void merge(Varve varve) {
-    assertThat(varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs())).singleElement().matches(job -> job.state() == JobState.DONE);
+    assertThat(varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs()))
+        .singleElement()
+        .matches(job -> job.state() == JobState.DONE);
   }
 
   private static void take(Varve varve, String name) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.internal.pool.Fence;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
@@ -65,6 +66,10 @@ final class LogFile implements Closeable {
     } catch (SystemCallException e) {
       throw failure(path, "lock", e);
     }
+  }
+
+  boolean stillLocks() throws IOException {
+    return Fence.stillLocks(fd);
   }
 
   /// True if the log's name still leads to this file. Compaction replaces it.

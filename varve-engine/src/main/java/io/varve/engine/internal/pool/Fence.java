@@ -5,6 +5,8 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.ffi.Fd;
+import io.varve.ffi.FileLocks;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -51,13 +53,17 @@ import org.jspecify.annotations.Nullable;
 public final class Fence implements AutoCloseable {
   private static final FileAttribute<Set<PosixFilePermission>> PRIVATE =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+
+  /// See [#stillLocks]. Nothing may lock it exclusively.
+  static final long CONFIRMATION_BYTE = 1L << 30;
+
   private static final ThreadLocal<List<Fence>> HELD =
       ThreadLocal.withInitial(CopyOnWriteArrayList::new);
 
   /// A lock that this process has taken.
   @FunctionalInterface
   public interface Lock {
-    /// Sets the lock again on its original descriptor. Returns false or throws if it was lost.
+    /// Sets a lock on the original descriptor. Returns false or throws if it was lost.
     boolean renew() throws IOException;
   }
 
@@ -163,6 +169,13 @@ public final class Fence implements AutoCloseable {
         HELD.set(own);
       }
     };
+  }
+
+  /// Proves that a descriptor still has its locks, since one that lost them can never lock again.
+  /// It takes a shared lock on a separate byte: CephFS truncates the end of a lock that is set
+  /// twice to 32 bits, so repeating a family's lock would extend it over other families.
+  public static boolean stillLocks(Fd fd) throws IOException {
+    return new FileLocks(fd).tryShared(CONFIRMATION_BYTE, 1);
   }
 
   /// Rule 2: confirms every lock that this thread holds.

@@ -119,8 +119,8 @@ public final class PoolLocks {
   /// Locks a job, or returns null if another runner has it. It conflicts with no other lock, so a
   /// job blocks no operation.
   public @Nullable Held tryJob(PoolSite site, UUID job) throws IOException {
-    Taking taking = locks -> locks.tryExclusive(position(job), 1);
-    return fenced(site, LockScope.job(job), take(lockFile(site), true, taking), taking);
+    Held held = take(lockFile(site), true, locks -> locks.tryExclusive(position(job), 1));
+    return fenced(site, LockScope.job(job), held);
   }
 
   /// An action on files that no particular lock protects.
@@ -162,14 +162,14 @@ public final class PoolLocks {
   }
 
   /// Adds a fence to a lock that was just taken. Releases the lock if that fails.
-  private @Nullable Held fenced(PoolSite site, LockScope scope, @Nullable Held held, Taking renewal)
+  private @Nullable Held fenced(PoolSite site, LockScope scope, @Nullable Held held)
       throws IOException {
     if (held == null) {
       return null;
     }
     Fd fd = Objects.requireNonNull(held.fd);
     try {
-      return new Held(fd, Fence.enter(site, scope, () -> renewal.take(new FileLocks(fd)), config));
+      return new Held(fd, Fence.enter(site, scope, () -> Fence.stillLocks(fd), config));
     } catch (IOException | RuntimeException e) {
       try (held) {
         throw e;
@@ -199,7 +199,7 @@ public final class PoolLocks {
   /// The right to migrate the pool. It excludes only another migration.
   public Held poolMigration(PoolSite site) throws IOException {
     return migration(
-        () -> fenced(site, LockScope.MIGRATION, take(lockFile(site), true, MIGRATING), MIGRATING));
+        () -> fenced(site, LockScope.MIGRATION, take(lockFile(site), true, MIGRATING)));
   }
 
   /// The right to migrate this home's files about a pool, which may be read-only.
@@ -227,8 +227,10 @@ public final class PoolLocks {
 
   /// Every lock that any release takes in the lock file, or null at once if one is held.
   public @Nullable Held tryEverything(PoolSite site) throws IOException {
-    Taking taking = locks -> locks.tryExclusive(0, MIGRATION);
-    return fenced(site, LockScope.POOL, take(lockFile(site), true, taking), taking);
+    long gap = Fence.CONFIRMATION_BYTE;
+    Taking taking =
+        locks -> locks.tryExclusive(0, gap) && locks.tryExclusive(gap + 1, MIGRATION - gap - 1);
+    return fenced(site, LockScope.POOL, take(lockFile(site), true, taking));
   }
 
   private Held waitFor(PoolSite site, @Nullable UUID family, boolean exclusive) throws IOException {
@@ -256,12 +258,14 @@ public final class PoolLocks {
       return nothing();
     }
     if (family == null) {
-      Taking pool = locks -> locks.tryExclusive(0, 1);
-      return fenced(site, LockScope.POOL, take(file, true, pool), pool);
+      return fenced(site, LockScope.POOL, take(file, true, locks -> locks.tryExclusive(0, 1)));
     }
-    Taking own = locks -> lock(locks, position(family), exclusive);
-    Held held = take(file, exclusive, locks -> locks.tryShared(0, 1) && own.take(locks));
-    return fenced(site, LockScope.family(family, exclusive), held, own);
+    Held held =
+        take(
+            file,
+            exclusive,
+            locks -> locks.tryShared(0, 1) && lock(locks, position(family), exclusive));
+    return fenced(site, LockScope.family(family, exclusive), held);
   }
 
   private static boolean lock(FileLocks locks, long position, boolean exclusive)
