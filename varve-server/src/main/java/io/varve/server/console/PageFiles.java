@@ -33,7 +33,7 @@ public final class PageFiles {
   }
 
   public static PageFiles installed() {
-    return new PageFiles(Path.of(System.getProperty("varve.console", "share/console")));
+    return new PageFiles(Path.of(System.getProperty("varve.console", "console")));
   }
 
   /// @throws ApiException if this installation has no page
