@@ -1,19 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { snapshotPath } from "../api/address";
+import { diskPath, snapshotPath } from "../api/address";
 import { api, result, resultWith, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
 import { size, span } from "../format/units";
 import { ActionDialog } from "../ui/dialogs";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
-import { disksWith, isRunning, type Subject, subjectName, vmSnapshot } from "./subject";
+import { disksWith, isRunning, type Subject, subjectName } from "./subject";
 import { nameFromTime } from "./TakeDialog";
 
 const REVERT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/revert";
 
-function Consequence({ previews, keep }: { previews: Schemas["RevertPreview"][]; keep: boolean }) {
+const VM_REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
+
+type Preview = Omit<Schemas["RevertPreview"], "snapshot">;
+
+/** What the revert does to each disk. It fails if the revert would be refused. */
+async function preview(subject: Subject, snapshot: string): Promise<Preview[]> {
+  const { vm, disk } = subject;
+  if (!vm) {
+    const params = { path: snapshotPath(disk, snapshot) };
+    return [
+      await resultWith("discardsChanges", api.POST(REVERT, { params, body: { dryRun: true } })),
+    ];
+  }
+  const body = { dryRun: true, restart: isRunning(subject) };
+  const { recoverableSeconds } = await resultWith(
+    "needsConfirmation",
+    api.POST(VM_REVERT, { params: { path: { vm: vm.name, snapshot } }, body }),
+  );
+  return Promise.all(
+    disksWith(subject, snapshot).map(async (address) => {
+      const now = await result(
+        api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(address) } }),
+      );
+      // A running guest has writes that the file does not show yet.
+      const counted = !body.restart && now.poolKind === "virtual";
+      return {
+        disk: address,
+        discardsChanges: body.restart || now.changedSinceParent,
+        since: now.parent,
+        changedBytes: counted ? now.space.dataBytes : null,
+        recoverableSeconds,
+      };
+    }),
+  );
+}
+
+function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean }) {
   const changed = previews.filter((each) => each.discardsChanges);
   if (changed.length === 0)
     return (
@@ -40,34 +76,21 @@ function Consequence({ previews, keep }: { previews: Schemas["RevertPreview"][];
 export function RevertDialog({ subject, name }: { subject: Subject; name: string }) {
   const { vm, disk } = subject;
   const restart = isRunning(subject);
-  const disks = disksWith(subject, name);
   const query = useQuery({
-    queryKey: ["revert-preview", disks, name],
+    queryKey: ["revert-preview", subjectName(subject), name],
     gcTime: 0,
-    queryFn: () =>
-      Promise.all(
-        disks.map((each) =>
-          resultWith(
-            "discardsChanges",
-            api.POST(REVERT, {
-              params: { path: snapshotPath(each, name) },
-              body: { dryRun: true },
-            }),
-          ),
-        ),
-      ),
+    queryFn: () => preview(subject, name),
   });
   const [keep, keepInput] = useFlag(true);
   const [keepName, keepNameInput] = useText(nameFromTime("before-revert"));
   const keepAs = keep ? keepName : undefined;
-  const memory = Boolean(vmSnapshot(subject, name)?.memoryBytes);
 
   async function run() {
     const { warnings } = vm
       ? await result(
-          api.POST("/vms/{vm}/snapshots/{snapshot}/revert", {
+          api.POST(VM_REVERT, {
             params: { path: { vm: vm.name, snapshot: name } },
-            body: { keepAs, restart, background: true },
+            body: { keepAs, restart },
           }),
         )
       : await result(
@@ -97,8 +120,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
       <Loaded query={query}>{(previews) => <Consequence previews={previews} keep={keep} />}</Loaded>
       {restart && (
         <Note tone="warn" title="The VM is running">
-          It loses what is only in its memory, and restarts from the snapshot
-          {memory ? "'s saved state" : ""}.
+          It loses what is only in its memory, and restarts from the snapshot.
         </Note>
       )}
       <Checkbox label="Keep the current state as a snapshot" data-autofocus {...keepInput} />

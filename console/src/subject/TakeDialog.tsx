@@ -85,7 +85,7 @@ export function TakeDialog({ subject }: { subject: Subject }) {
           />
           <Checkbox
             label="Save the memory too"
-            description={stopped ?? "A revert then continues where the guest was."}
+            description={stopped ?? "After a revert, varve vm resume continues from it."}
             disabled={Boolean(stopped) || quiesce}
             {...memoryInput}
           />

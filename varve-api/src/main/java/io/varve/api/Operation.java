@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param status the HTTP status of success
 /// @param flag see [Builder#when]
 /// @param internal used between Varve's own processes: neither published nor audited
+@SuppressWarnings("UnusedTypeParameter") // R types the results of clients and handlers.
 public record Operation<Q extends Record, R>(
     String id,
     String method,
