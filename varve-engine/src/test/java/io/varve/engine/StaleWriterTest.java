@@ -8,7 +8,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.StaleWriterScenarios.Scenario;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.model.DoctorReport;
@@ -65,7 +65,7 @@ class StaleWriterTest {
 
   private void assertAllCovered() {
     try (TestBed bed = new TestBed(folder.resolve("empty"))) {
-      Parts parts = Parts.of(MetadataLogs.context(bed.config));
+      EngineComponents parts = EngineComponents.of(MetadataLogs.context(bed.config));
       assertThat(suspendedOperations).containsAll(parts.journal().registered());
       assertThat(suspendedCopies).containsAll(parts.jobs().registered());
     }

@@ -7,10 +7,10 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.verb.CloneLinked;
 import io.varve.engine.internal.verb.LayerUse;
 import io.varve.engine.internal.verb.MakeDisk;
@@ -194,7 +194,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
         for (FileStorage left : held.subList(number, held.size())) {
           need += left.allocatedBytes();
         }
-        Room.in(context, LayerFiles.folderOf(target)).require("the copy", need);
+        FreeSpaceGuard.in(context, LayerFiles.folderOf(target)).require("the copy", need);
         to.truncate(size);
         FileCopy.copy(from, 0, to, 0, size);
       }

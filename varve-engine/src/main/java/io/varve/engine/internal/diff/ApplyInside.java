@@ -5,7 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
@@ -44,13 +44,13 @@ import org.jspecify.annotations.Nullable;
 /// the two finds out whether it is done already. Under the lock of the disk all the time: the image
 /// can have one writer.
 final class ApplyInside {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final ApplySpec spec;
   private final DiffReader stream;
   private final UUID origin;
 
   /// @param origin id of the result at the sender
-  ApplyInside(Parts parts, ApplySpec spec, DiffReader stream, UUID origin) {
+  ApplyInside(EngineComponents parts, ApplySpec spec, DiffReader stream, UUID origin) {
     this.parts = parts;
     this.spec = spec;
     this.stream = stream;
@@ -131,7 +131,12 @@ final class ApplyInside {
 
   /// Makes a disk whose first snapshot is the stream; all of it, or none.
   static Resolver.Found make(
-      Parts parts, PoolSite site, String disk, String name, DiffReader stream, UUID origin)
+      EngineComponents parts,
+      PoolSite site,
+      String disk,
+      String name,
+      DiffReader stream,
+      UUID origin)
       throws IOException {
     Context context = parts.context();
     Policy.require(context, site, Verb.COMPUTE_SNAPSHOT);

@@ -13,13 +13,13 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -51,20 +51,20 @@ import org.jspecify.annotations.Nullable;
 /// Applies one stream to one disk: finds the base, stores the result as a snapshot, and moves the
 /// disk to it. Each step is idempotent, so an interrupted run is resumed by repeating it.
 public final class ApplyStream {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final DiskAddress target;
   private final ApplySpec spec;
   private final @Nullable SnapshotRow branchPoint;
   private final PendingRemark remark;
 
-  public ApplyStream(Parts parts, DiskAddress target, ApplySpec spec) {
+  public ApplyStream(EngineComponents parts, DiskAddress target, ApplySpec spec) {
     this(parts, target, spec, null, PendingRemark.NONE);
   }
 
   /// @param branchPoint lets the stream of a whole disk start a new branch of an existing disk, on
   ///   this snapshot. None of the snapshot's content shows in the result
   public ApplyStream(
-      Parts parts,
+      EngineComponents parts,
       DiskAddress target,
       ApplySpec spec,
       @Nullable SnapshotRow branchPoint,
@@ -357,7 +357,8 @@ public final class ApplyStream {
   /// Puts the stream on an open chain, and compares the result with the sender's.
   static void fill(Context context, Path folder, DiffReader stream, Chain chain)
       throws IOException {
-    DiffApplier.apply(stream, chain, Room.watched(context, folder, context.progress("apply")));
+    DiffApplier.apply(
+        stream, chain, FreeSpaceGuard.watched(context, folder, context.progress("apply")));
     byte[] expected = stream.result();
     if (expected == null) {
       return;

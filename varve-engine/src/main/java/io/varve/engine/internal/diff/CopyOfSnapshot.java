@@ -3,7 +3,7 @@ package io.varve.engine.internal.diff;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
 /// Finds the snapshot of a disk that has the content of a snapshot elsewhere: because it is that
 /// one, or because its header says that it is a copy of it.
 public final class CopyOfSnapshot {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Resolver.Found found;
 
-  CopyOfSnapshot(Parts parts, Resolver.Found found) {
+  CopyOfSnapshot(EngineComponents parts, Resolver.Found found) {
     this.parts = parts;
     this.found = found;
   }

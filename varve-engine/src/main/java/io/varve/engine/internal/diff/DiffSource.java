@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -57,7 +57,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   /// Opens both. What each reads stays as it is until this is closed: the files are locked against
   /// every verb that would change them.
   public static DiffSource open(
-      Parts parts, @Nullable DiskAddress fromAddress, DiskAddress toAddress) {
+      EngineComponents parts, @Nullable DiskAddress fromAddress, DiskAddress toAddress) {
     State to = state(parts, toAddress);
     State from = null;
     try {
@@ -92,7 +92,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
     }
   }
 
-  private static State state(Parts parts, DiskAddress address) {
+  private static State state(EngineComponents parts, DiskAddress address) {
     return parts
         .verbs()
         .opening(
@@ -110,7 +110,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   }
 
   private static State describe(
-      Parts parts, Resolver.Found found, DiskAddress address, Sources.Opened opened) {
+      EngineComponents parts, Resolver.Found found, DiskAddress address, Sources.Opened opened) {
     Context context = parts.context();
     String name = address.snapshot();
     LayerRow top = null;

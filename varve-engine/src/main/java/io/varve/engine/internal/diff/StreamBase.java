@@ -7,7 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,12 +23,13 @@ import org.jspecify.annotations.Nullable;
 /// Finds the snapshot of the target that is the base of a stream: by its identity, which a received
 /// snapshot keeps; else by the digest of its content, where the stream has one.
 final class StreamBase {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Resolver.Found found;
   private final DiffHeader header;
   private final @Nullable String trusted;
 
-  StreamBase(Parts parts, Resolver.Found found, DiffHeader header, @Nullable String trusted) {
+  StreamBase(
+      EngineComponents parts, Resolver.Found found, DiffHeader header, @Nullable String trusted) {
     this.parts = parts;
     this.found = found;
     this.header = header;

@@ -4,7 +4,7 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -48,12 +48,12 @@ public final class Doctor {
           PoolSite.RECEIVING,
           SetAside.FOLDER);
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final PoolSite site;
   private final DoctorSpec spec;
   private final Ailments found;
 
-  public Doctor(Parts parts, PoolSite site, DoctorSpec spec) {
+  public Doctor(EngineComponents parts, PoolSite site, DoctorSpec spec) {
     this.parts = parts;
     this.site = site;
     this.spec = spec;

@@ -14,7 +14,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -45,9 +45,9 @@ import java.util.UUID;
 /// catalog alone knows and the files cannot (counters, parents of compute snapshots) is kept for
 /// disks that are still there.
 public final class Rescan {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  public Rescan(Parts parts) {
+  public Rescan(EngineComponents parts) {
     this.parts = parts;
   }
 
@@ -175,7 +175,7 @@ public final class Rescan {
         renewIfDamaged(site, held);
       }
     }
-    rows.requireMigrated(site);
+    rows.requireWritable(site);
     if (parts.context().rows().damage(site) == null) {
       // Some of them need the lock of another family, and nobody has that beside the whole pool's.
       parts.journal().recoverUnborn(site);

@@ -3,7 +3,7 @@ package io.varve.engine.internal.doctor;
 
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.FileFacts;
@@ -31,12 +31,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks that registered VMs will start on the active layers of a pool's disks.
 final class VmDoctor {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final PoolSite site;
   private final Ailments found;
   private final OwnFiles files;
 
-  VmDoctor(Parts parts, PoolSite site, Ailments found) {
+  VmDoctor(EngineComponents parts, PoolSite site, Ailments found) {
     this.parts = parts;
     this.site = site;
     this.found = found;

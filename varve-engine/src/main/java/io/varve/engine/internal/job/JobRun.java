@@ -66,12 +66,12 @@ public final class JobRun {
   }
 
   /// Runs a short step alone in the family, with the journal dealt with.
-  public <T> T alone(Verbs.InFamily<T> step) throws IOException {
+  public <T> T alone(OperationRunner.InFamily<T> step) throws IOException {
     return alone(row.family(), step);
   }
 
   /// The same in a family that came of this one.
-  public <T> T alone(UUID family, Verbs.InFamily<T> step) throws IOException {
+  public <T> T alone(UUID family, OperationRunner.InFamily<T> step) throws IOException {
     try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
       journal.recover(site, family);
       return step.run();

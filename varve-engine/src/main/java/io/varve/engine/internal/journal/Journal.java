@@ -7,8 +7,8 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LocalIntents;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -168,9 +168,9 @@ public final class Journal {
   }
 
   /// Like [#recover(PoolSite, UUID)], for a command that names some disks or a VM; see
-  /// [Call#naming].
+  /// [EngineCall#naming].
   public void recover(PoolSite site, UUID family, Set<Object> named) throws IOException {
-    Call.naming(
+    EngineCall.naming(
         named,
         () -> {
           for (IntentRow row : context.read(tx -> tx.intents(site.row().id(), family))) {
@@ -188,7 +188,7 @@ public final class Journal {
 
   private static boolean isMeant(IntentRow row) {
     Args args = Args.decode(row.args());
-    return Call.means(args.id("disk")) || Call.means(args.text("vm"));
+    return EngineCall.means(args.id("disk")) || EngineCall.means(args.text("vm"));
   }
 
   /// Recovers the operations that were creating a disk, whose family no other operation would lock.
@@ -208,7 +208,7 @@ public final class Journal {
     }
   }
 
-  /// Marks the interrupted operations of a pool for a read-only command ([Call#unfinished]),
+  /// Marks the interrupted operations of a pool for a read-only command ([EngineCall#unfinished]),
   /// without recovering them.
   public void mark(PoolSite site) {
     underWay(site)
@@ -269,10 +269,10 @@ public final class Journal {
       UUID disk = args.idOrNull("disk");
       String vm = args.textOrNull("vm");
       if (disk != null) {
-        Call.isUnfinished(disk, why);
+        EngineCall.isUnfinished(disk, why);
       }
       if (vm != null) {
-        Call.isUnfinished(vm, why);
+        EngineCall.isUnfinished(vm, why);
       }
     }
   }

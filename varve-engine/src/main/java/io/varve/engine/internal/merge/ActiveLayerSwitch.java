@@ -8,19 +8,19 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.JobRun;
-import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Run;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.policy.Verb;
 import java.io.IOException;
@@ -42,13 +42,17 @@ public final class ActiveLayerSwitch {
   }
 
   private final Context context;
-  private final Verbs verbs;
-  private final Runners runners;
+  private final OperationRunner verbs;
+  private final VmConnector runners;
   private final Reaper reaper;
   private final LiveSnapshot snapshot;
 
   public ActiveLayerSwitch(
-      Context context, Verbs verbs, Runners runners, Reaper reaper, LiveSnapshot snapshot) {
+      Context context,
+      OperationRunner verbs,
+      VmConnector runners,
+      Reaper reaper,
+      LiveSnapshot snapshot) {
     this.context = context;
     this.verbs = verbs;
     this.runners = runners;
@@ -111,7 +115,7 @@ public final class ActiveLayerSwitch {
 
   /// In a new layer each write of the client takes new room. That pays only if the merge can run.
   private void requireRoom(PoolSite site, Run run) {
-    Room.requireForLayer(context, site);
+    FreeSpaceGuard.requireForLayer(context, site);
     try (OpenRun open = OpenRun.look(site, run)) {
       new MergeRoom(context, site).require("the merge", open.merge().cost(0));
     } catch (IOException _) {

@@ -13,11 +13,11 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
+import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Served;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.FlattenPreview;
@@ -155,7 +155,7 @@ public final class FlattenJob implements JobKind {
 
   /// False if the tree has changed meanwhile.
   private boolean filledAndCut(JobRun job, Claimed claimed) throws IOException {
-    return Served.by(
+    return CloseQuietly.by(
         claimed.run,
         run -> {
           move(job, run);

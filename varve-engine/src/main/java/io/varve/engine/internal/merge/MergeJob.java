@@ -8,11 +8,11 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.pool.ChainIndexes;
+import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Served;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Plan;
@@ -91,7 +91,7 @@ public final class MergeJob implements JobKind {
         return;
       }
       Optional<Work> merged =
-          Served.by(
+          CloseQuietly.by(
               claimed.get(),
               run -> {
                 Work work = begin(job, run);

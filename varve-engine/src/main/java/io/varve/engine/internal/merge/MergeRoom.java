@@ -3,9 +3,9 @@ package io.varve.engine.internal.merge;
 
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Room;
 import io.varve.image.op.ClusterMerge;
 import io.varve.image.op.LayerMerge;
 import io.varve.image.op.MergeCost;
@@ -26,12 +26,12 @@ final class MergeRoom {
     this.site = site;
   }
 
-  private Room room() {
-    return Room.in(context, site.folder());
+  private FreeSpaceGuard room() {
+    return FreeSpaceGuard.in(context, site.folder());
   }
 
   boolean lacks(MergeCost cost) {
-    Room room = room();
+    FreeSpaceGuard room = room();
     return cost.grownBytes() > room.usable() && !room.shares();
   }
 

@@ -90,7 +90,7 @@ public final class MetadataLogs implements Rows {
   }
 
   @Override
-  public void requireMigrated(PoolSite site) {
+  public void requireWritable(PoolSite site) {
     PoolLog log = logs.of(site.row());
     if (!logs.migration().permitsChanges(log, log.peek())) {
       PoolLog.Reading reading = log.read(null);

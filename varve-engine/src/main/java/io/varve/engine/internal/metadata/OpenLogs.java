@@ -6,7 +6,7 @@ import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -82,10 +82,10 @@ final class OpenLogs {
     }
   }
 
-  /// The catalog's list of pools. An operation reuses it briefly; see [Call#isOfThisLook].
+  /// The catalog's list of pools. An operation reuses it briefly; see [EngineCall#isOfThisLook].
   List<PoolRow> pools() {
     PoolList known = list;
-    if (known == null || !Call.isOfThisLook(known.nanos())) {
+    if (known == null || !EngineCall.isOfThisLook(known.nanos())) {
       long nanos = System.nanoTime();
       known = new PoolList(catalog().inTransaction(CatalogTx::pools), nanos);
       list = known;

@@ -10,7 +10,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolFile;
@@ -117,7 +117,7 @@ final class PoolLog {
   /// @param catalog the catalog transaction that this thread is in, if any
   Reading read(@Nullable CatalogTx catalog) {
     Timed known = latest.get();
-    if (known != null && known.state().file() != null && Call.isRecent(known.nanos())) {
+    if (known != null && known.state().file() != null && EngineCall.isRecent(known.nanos())) {
       return new Reading(known.state(), null);
     }
     try {

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.open;
 
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
@@ -159,7 +159,8 @@ public final class OpenSessions {
   /// @param step true if the layers have become one; if it throws, the chains read on in the files
   ///   that they have, which is right either way
   /// @throws JobWaitException if another program has a long chain of the family open
-  public boolean replacing(PoolSite site, List<LayerRow> rows, Verbs.InFamily<Boolean> step)
+  public boolean replacing(
+      PoolSite site, List<LayerRow> rows, OperationRunner.InFamily<Boolean> step)
       throws IOException {
     Key key = new Key(site.row().id(), rows.getFirst().family());
     List<Path> files = rows.stream().map(site::file).toList();
@@ -212,7 +213,11 @@ public final class OpenSessions {
   /// @param root the lowest layer of the branch, whose id is that of the new family
   /// @throws JobWaitException if another program has a long chain of the family open
   public boolean cutting(
-      PoolSite site, UUID family, UUID root, Set<UUID> branch, Verbs.InFamily<Boolean> step)
+      PoolSite site,
+      UUID family,
+      UUID root,
+      Set<UUID> branch,
+      OperationRunner.InFamily<Boolean> step)
       throws IOException {
     Key key = new Key(site.row().id(), family);
     return alone(
@@ -268,7 +273,8 @@ public final class OpenSessions {
     }
   }
 
-  private boolean alone(PoolSite site, Key key, Verbs.InFamily<Boolean> step) throws IOException {
+  private boolean alone(PoolSite site, Key key, OperationRunner.InFamily<Boolean> step)
+      throws IOException {
     unshare(key);
     try (PoolLocks.Held alone = context.locks().trySessions(site, key.family, true)) {
       if (alone == null) {

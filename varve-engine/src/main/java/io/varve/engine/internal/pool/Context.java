@@ -60,7 +60,7 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   public void requireCurrent(PoolSite site) throws IOException {
     rows.requireResponding(site);
     site.requirePresent();
-    rows.requireMigrated(site);
+    rows.requireWritable(site);
   }
 
   public long now() {

@@ -198,7 +198,7 @@ public final class Fence implements AutoCloseable {
   }
 
   private static void renew(List<Fence> fences) {
-    Call.requireNoLostLock();
+    EngineCall.requireNoLostLock();
     for (Fence fence : fences) {
       fence.renew();
     }
@@ -226,7 +226,7 @@ public final class Fence implements AutoCloseable {
                     + " --fix.")
                 .formatted(pool),
             cause);
-    Call.lostLock(lost);
+    EngineCall.lostLock(lost);
     return lost;
   }
 
@@ -482,7 +482,7 @@ public final class Fence implements AutoCloseable {
 
   /// Runs an operation on the work folder, and reports a lost lock if that is why it failed.
   private <T> T fenced(String position, Problems.Body<T> operation) throws IOException {
-    Call.requireNoLostLock();
+    EngineCall.requireNoLostLock();
     observe(position);
     try {
       return operation.run();

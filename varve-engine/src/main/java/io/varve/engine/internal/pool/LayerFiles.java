@@ -255,7 +255,7 @@ public final class LayerFiles {
       }
     }
     try {
-      Served.by(
+      CloseQuietly.by(
           openFilling(file),
           layer -> {
             layer.setIdentity(change.apply(requireLayer(layer, id)));

@@ -31,7 +31,7 @@ public final class LayerFreezer extends ForwardingStorage {
   public static long freeze(Path file, UUID id, UnaryOperator<VarveIdentity> role)
       throws IOException {
     LayerFreezer storage = new LayerFreezer(LayerFiles.unfrozen(file, LockMode.FILLER));
-    return Served.by(
+    return CloseQuietly.by(
         Qcow2Layer.open(storage, LayerFiles.readWrite().withRequireWhole(true)),
         layer -> {
           VarveIdentity frozen = role.apply(LayerFiles.requireLayer(layer, id));

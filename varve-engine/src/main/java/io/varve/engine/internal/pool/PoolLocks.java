@@ -283,7 +283,7 @@ public final class PoolLocks {
       throws IOException {
     Held held = lock(file, exclusive, taking);
     if (held != null) {
-      Call.gotLock();
+      EngineCall.gotLock();
     }
     return held;
   }

@@ -45,7 +45,7 @@ public final class Problems {
   /// Runs an engine call, and translates any exception into a [VarveException].
   public static <T> T guard(Body<T> body) {
     try {
-      return Call.run(body);
+      return EngineCall.run(body);
     } catch (IOException | RuntimeException e) {
       throw of(e);
     }

@@ -39,7 +39,7 @@ public interface Rows extends Catalog {
 
   /// Completes the pool's migration, and throws what prevents it or any change from this host. Call
   /// it before taking a lock.
-  void requireMigrated(PoolSite site);
+  void requireWritable(PoolSite site);
 
   /// Why this host may only read the pool, or null: another host uses it, and a mount is unsafe.
   @Nullable VarveException hostRefusal(PoolSite site);

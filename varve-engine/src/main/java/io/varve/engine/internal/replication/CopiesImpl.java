@@ -8,8 +8,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -29,13 +29,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Implements [Copies].
 public final class CopiesImpl implements Copies {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final EngineServices services;
   private final Schedules schedules;
   private final ReplicationState book;
   private final FollowedSources follows;
 
-  public CopiesImpl(Parts parts, EngineServices services, Schedules schedules) {
+  public CopiesImpl(EngineComponents parts, EngineServices services, Schedules schedules) {
     this.parts = parts;
     this.services = services;
     this.schedules = schedules;

@@ -5,8 +5,8 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Layers;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// [#finish] moves it to the last of them. The steps are separate so that the replicas of a VM move
 /// only when all of them have the snapshot.
 final class DiskTransfer {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final EngineServices services;
   private final ReplicationState book;
   private final Sender sender;
@@ -54,7 +54,7 @@ final class DiskTransfer {
 
   /// @param name of the replica
   DiskTransfer(
-      Parts parts,
+      EngineComponents parts,
       EngineServices services,
       Sender sender,
       Resolver.Found disk,

@@ -3,9 +3,9 @@ package io.varve.engine.internal.replication;
 
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Room;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -98,7 +98,7 @@ final class PartialStreams {
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         if (written % LOOK_EACH < length) {
-          Room.in(context, site.root()).require("the replica", length);
+          FreeSpaceGuard.in(context, site.root()).require("the replica", length);
         }
         file.write(from + written, ByteBuffer.wrap(bytes, offset, length));
         written += length;

@@ -10,8 +10,8 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.diff.ApplyStream;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RemarkRow;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// replicas between their snapshots. No request deletes or overwrites a snapshot, or changes a disk
 /// that is not the sender's [Replica].
 final class Receiver {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Context context;
   private final EngineServices services;
   private final PoolSite site;
@@ -58,7 +58,7 @@ final class Receiver {
 
   /// @param only the one disk that may be received, null for any
   private Receiver(
-      Parts parts,
+      EngineComponents parts,
       EngineServices services,
       PoolSite site,
       @Nullable String only,
@@ -375,7 +375,7 @@ final class Receiver {
 
   /// Receives into a pool.
   static void serve(
-      Parts parts,
+      EngineComponents parts,
       EngineServices services,
       PoolSite site,
       @Nullable String only,

@@ -8,7 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
 /// their ids at the source.
 final class Replica {
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Resolver.Found found;
   private final @Nullable SourceId recorded;
   private final SequencedMap<UUID, SnapshotRow> received;
 
   private Replica(
-      Parts parts,
+      EngineComponents parts,
       Resolver.Found found,
       @Nullable SourceId recorded,
       SequencedMap<UUID, SnapshotRow> received) {
@@ -51,7 +51,8 @@ final class Replica {
   /// @param sender null for an older sender, which does not identify itself
   /// @return null if there is no such disk
   /// @throws RefusedException if the disk is not a replica of this sender
-  static @Nullable Replica find(Parts parts, DiskAddress address, @Nullable SourceId sender) {
+  static @Nullable Replica find(
+      EngineComponents parts, DiskAddress address, @Nullable SourceId sender) {
     try {
       return parts.verbs().opening(address, found -> read(parts, found, sender));
     } catch (NotFoundException e) {
@@ -63,12 +64,12 @@ final class Replica {
   }
 
   /// As [#find], for a disk that must exist.
-  static Replica require(Parts parts, DiskAddress address, @Nullable SourceId sender) {
+  static Replica require(EngineComponents parts, DiskAddress address, @Nullable SourceId sender) {
     return parts.verbs().opening(address, found -> read(parts, found, sender));
   }
 
-  private static Replica read(Parts parts, Resolver.Found found, @Nullable SourceId sender)
-      throws IOException {
+  private static Replica read(
+      EngineComponents parts, Resolver.Found found, @Nullable SourceId sender) throws IOException {
     Context context = parts.context();
     UUID id = found.disk().id();
     List<SnapshotRow> rows =

@@ -4,7 +4,7 @@ package io.varve.engine.internal.replication;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,7 +23,7 @@ public final class ReplicaHolds {
   private ReplicaHolds() {}
 
   /// Holds the bases of this disk's replicas, and releases those that no replica needs.
-  static void update(Parts parts, DiskAddress disk) {
+  static void update(EngineComponents parts, DiskAddress disk) {
     parts
         .verbs()
         .onDisk(
@@ -57,14 +57,14 @@ public final class ReplicaHolds {
 
   /// Releases a snapshot, under the family's lock. If a user held it and a replica is based on it,
   /// the replica takes over the hold.
-  public static void release(Parts parts, Resolver.Found found, SnapshotRow row)
+  public static void release(EngineComponents parts, Resolver.Found found, SnapshotRow row)
       throws IOException {
     String holder = parts.context().read(tx -> tx.hold(row.id())).map(HoldRow::holder).orElse("");
     boolean byUser = !holder.isEmpty() && !holder.startsWith(HOLDER);
     label(parts, found, row, byUser ? holder(records(parts, found), row) : null);
   }
 
-  private static List<ReplicationRow> records(Parts parts, Resolver.Found found) {
+  private static List<ReplicationRow> records(EngineComponents parts, Resolver.Found found) {
     return new ReplicationState(parts.context()).all(found.site());
   }
 
@@ -83,7 +83,7 @@ public final class ReplicaHolds {
   }
 
   private static void label(
-      Parts parts, Resolver.Found found, SnapshotRow row, @Nullable String holder)
+      EngineComponents parts, Resolver.Found found, SnapshotRow row, @Nullable String holder)
       throws IOException {
     String reason = holder == null ? "" : "it is the base of the next replication";
     parts.label().hold(found.site(), found.disk().family(), row, holder, reason);

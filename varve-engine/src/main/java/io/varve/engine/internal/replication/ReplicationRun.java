@@ -10,8 +10,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
 /// also if its disks go to several destinations. For one thread.
 final class ReplicationRun implements Copies.Run {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final EngineServices services;
   private final Schedules schedules;
   private final Set<String> selected;
@@ -46,7 +46,7 @@ final class ReplicationRun implements Copies.Run {
 
   /// @param selected addresses of all disks that the run replicates
   ReplicationRun(
-      Parts parts,
+      EngineComponents parts,
       EngineServices services,
       Schedules schedules,
       List<String> selected,

@@ -8,8 +8,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.pool.Problems;
@@ -29,14 +29,14 @@ final class Sender implements Copies.Connection {
   /// The stream's own digest proves what arrived. A digest of the result would read the whole disk.
   private static final DiffSpec STREAM = DiffSpec.USUAL.withResultDigest(false);
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final EngineServices services;
   private final Schedules schedules;
   private final WireProtocol wire;
   private final List<String> features;
 
   private Sender(
-      Parts parts,
+      EngineComponents parts,
       EngineServices services,
       Schedules schedules,
       WireProtocol wire,
@@ -48,7 +48,8 @@ final class Sender implements Copies.Connection {
     this.features = features;
   }
 
-  static Sender open(Parts parts, EngineServices services, Schedules schedules, WireProtocol wire)
+  static Sender open(
+      EngineComponents parts, EngineServices services, Schedules schedules, WireProtocol wire)
       throws IOException {
     List<String> hello = wire.line(WireProtocol.HELLO, 2);
     if (!hello.get(1).equals(WireProtocol.VERSION)) {

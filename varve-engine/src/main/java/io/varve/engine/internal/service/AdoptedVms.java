@@ -4,7 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmRegistry;
@@ -28,14 +28,14 @@ final class AdoptedVms {
   /// @param index of the file in [AdoptReport#files()]
   private record Use(String vm, VmDisk device, int index) {}
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final List<Use> uses = new ArrayList<>();
   private final List<String> notes = new ArrayList<>();
 
   /// Call while the files are still in their old places, where paths can be compared.
   ///
   /// @throws RefusedException if a VM would be left with a file that it cannot write to
-  AdoptedVms(Parts parts, AdoptReport plan) throws IOException {
+  AdoptedVms(EngineComponents parts, AdoptReport plan) throws IOException {
     this.parts = parts;
     for (VmRegistry.Entry entry : parts.runners().registry().all()) {
       if (!entry.hasDefinition()) {

@@ -10,8 +10,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.DiskWriters;
-import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
@@ -160,7 +160,7 @@ final class AttachmentMigration implements MigrationStep {
         String line = commandLine(process.pid());
         if (line.contains("qemu")
             && ((line.contains(socket.toString()) && export.matcher(line).find())
-                || Runners.addressesOf(process.pid()).stream()
+                || VmConnector.addressesOf(process.pid()).stream()
                     .filter(address -> address.startsWith("libvirt:"))
                     .anyMatch(address -> ServedGuests.has(address, List.of(disk), socket)))) {
           found.add(ClientProcess.of(process.pid()));

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.pool.Problems;
@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
 
 /// Attachments, for the server and for `detach --force`.
 final class AttachmentsImpl implements Attachments {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final AttachmentRows rows;
   private final AttachmentStore store;
 
-  AttachmentsImpl(Parts parts, AttachmentStore store) {
+  AttachmentsImpl(EngineComponents parts, AttachmentStore store) {
     this.parts = parts;
     this.rows = parts.runners().writers().rows();
     this.store = store;

@@ -14,14 +14,14 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.merge.FlattenJob;
 import io.varve.engine.internal.merge.FlattenPlan;
 import io.varve.engine.internal.merge.PromotePlan;
 import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -43,12 +43,12 @@ import org.jspecify.annotations.Nullable;
 
 /// The verbs that make disks from disks.
 final class ClonesImpl implements Clones {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final CopySource copies;
   private final DiskSnapshots taking;
   private final DiskMoments moments;
 
-  ClonesImpl(Parts parts) {
+  ClonesImpl(EngineComponents parts) {
     this.parts = parts;
     this.copies = new CopySource(parts.context());
     this.taking = new DiskSnapshots(parts);
@@ -74,7 +74,7 @@ final class ClonesImpl implements Clones {
       throws IOException {
     Policy.require(parts.context(), found.site(), Verb.FAST_CLONE);
     parts.cloneLinked().requireFree(found.site(), names);
-    Room.requireForLayer(parts.context(), found.site());
+    FreeSpaceGuard.requireForLayer(parts.context(), found.site());
     boolean taken = source.snapshot() == null;
     String snapshot =
         taken ? taking.takeForClone(found, names.getFirst()) : requireStorage(found, source);

@@ -4,7 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.state.VmStates;
@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
 /// Compute snapshots of one disk, at rest or open in a VM that is known. Called under the lock of
 /// its family.
 final class ComputeService {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  ComputeService(Parts parts) {
+  ComputeService(EngineComponents parts) {
     this.parts = parts;
   }
 

@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.FreeNames;
@@ -27,12 +27,12 @@ import java.util.List;
 /// Snapshots and reverts of VMs on external storage, whose snapshots are inside their images.
 /// Called under the locks of all their families.
 final class ComputeVmSnapshots {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmSnapshots snapshots;
   private final VmStateCapture notes;
   private final VmFileRestore former;
 
-  ComputeVmSnapshots(Parts parts, VmSnapshots snapshots) {
+  ComputeVmSnapshots(EngineComponents parts, VmSnapshots snapshots) {
     this.parts = parts;
     this.snapshots = snapshots;
     this.notes = new VmStateCapture(parts);

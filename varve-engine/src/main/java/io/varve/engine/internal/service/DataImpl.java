@@ -9,13 +9,13 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskIo;
@@ -39,10 +39,10 @@ final class DataImpl implements DiskData {
   private static final int PIECE = 1 << 20;
   private static final int MOST_BETWEEN_LOOKS = 64 << 20;
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final DiskMoments moments;
 
-  DataImpl(Parts parts) {
+  DataImpl(EngineComponents parts) {
     this.parts = parts;
     this.moments = new DiskMoments(parts);
   }
@@ -59,7 +59,7 @@ final class DataImpl implements DiskData {
   private Session session(DiskAddress source, boolean writable) {
     Resolver.Found[] disk = new Resolver.Found[1];
     if (writable) {
-      parts.context().rows().requireMigrated(parts.resolver().disk(source).site());
+      parts.context().rows().requireWritable(parts.resolver().disk(source).site());
     }
     Session session =
         parts
@@ -170,10 +170,10 @@ final class DataImpl implements DiskData {
       return Long.MAX_VALUE / 2;
     }
     return Problems.guard(() -> {
-      Room room = Room.in(parts.context(), LayerFiles.folderOf(file));
+      FreeSpaceGuard room = FreeSpaceGuard.in(parts.context(), LayerFiles.folderOf(file));
       if (room.free() < sure) {
         long needed = session.newBytes(offset, sure);
-        new Room(room.folder(), room.free(), 0).require("the write", needed);
+        new FreeSpaceGuard(room.folder(), room.free(), 0).require("the write", needed);
       }
       return Math.max(sure, Math.clamp(room.free() / 2, PIECE, MOST_BETWEEN_LOOKS));
     });

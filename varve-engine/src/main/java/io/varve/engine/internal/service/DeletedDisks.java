@@ -11,7 +11,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -32,9 +32,9 @@ import org.jspecify.annotations.Nullable;
 /// Deleted disks that can come back for a time, with the snapshots that were deleted with them.
 /// What [Graces] says of a snapshot's layer holds for each of theirs.
 final class DeletedDisks {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  DeletedDisks(Parts parts) {
+  DeletedDisks(EngineComponents parts) {
     this.parts = parts;
   }
 

@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskMoment;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.diff.DiffSource;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +15,7 @@ record DiffSides(@Nullable DiskMoment from, DiskMoment to, DiffSource source)
     implements AutoCloseable {
 
   static DiffSides open(
-      Parts parts, DiskMoments moments, @Nullable DiskAddress from, DiskAddress to)
+      EngineComponents parts, DiskMoments moments, @Nullable DiskAddress from, DiskAddress to)
       throws IOException {
     DiskMoment older = from == null ? null : moments.of(from);
     DiskMoment newer = null;

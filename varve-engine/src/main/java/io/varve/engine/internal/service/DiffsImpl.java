@@ -4,7 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.Diffs;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.diff.ApplyStream;
 import io.varve.engine.internal.diff.DiffSource;
 import io.varve.engine.internal.pool.Problems;
@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Differences between states of disks.
 final class DiffsImpl implements Diffs {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final DiskMoments moments;
 
-  DiffsImpl(Parts parts) {
+  DiffsImpl(EngineComponents parts) {
     this.parts = parts;
     this.moments = new DiskMoments(parts);
   }

@@ -3,12 +3,12 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.ChainIndexes;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -33,14 +33,14 @@ final class DiskHostImpl implements DiskHost {
   /// Each waits as long as a verb waits for a lock.
   private static final int MOST_ATTEMPTS = 12;
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final GivenDisks given;
   private final WriterJobs jobs;
   private final JobBacklog backlog;
   private final AttachmentStore store;
   private final Attachments attachments;
 
-  DiskHostImpl(Parts parts) {
+  DiskHostImpl(EngineComponents parts) {
     this.parts = parts;
     this.store =
         new AttachmentStore(parts.context(), parts.runners().writers().rows(), parts.resolver());
@@ -78,7 +78,8 @@ final class DiskHostImpl implements DiskHost {
 
   @Override
   public List<Path> files(List<DiskAddress> disks) {
-    return Problems.guard(() -> Call.asOneLook(() -> disks.stream().map(this::file).toList()));
+    return Problems.guard(
+        () -> EngineCall.asOneLook(() -> disks.stream().map(this::file).toList()));
   }
 
   private Path file(DiskAddress disk) {

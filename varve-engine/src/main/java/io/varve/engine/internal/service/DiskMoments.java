@@ -6,7 +6,7 @@ import io.varve.engine.DiskMoment;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.merge.TakenSnapshot;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
@@ -25,10 +25,10 @@ import java.util.UUID;
 /// Disks as they are now, for verbs that read them. A disk that a VM writes to is snapshotted
 /// beside the VM, and the verb reads the snapshot.
 final class DiskMoments {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final DiskSnapshots taking;
 
-  DiskMoments(Parts parts) {
+  DiskMoments(EngineComponents parts) {
     this.parts = parts;
     this.taking = new DiskSnapshots(parts);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
@@ -17,9 +17,9 @@ import java.util.List;
 /// Takes storage snapshots of a disk: one at rest, or one that a known VM has open. Under the lock
 /// of the disk's family.
 final class DiskSnapshots {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  DiskSnapshots(Parts parts) {
+  DiskSnapshots(EngineComponents parts) {
     this.parts = parts;
   }
 

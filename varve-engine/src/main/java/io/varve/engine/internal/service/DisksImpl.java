@@ -11,15 +11,15 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.merge.Reaper;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.space.ChainHealth;
 import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.tree.DiskChanges;
@@ -61,11 +61,11 @@ final class DisksImpl implements Disks {
   /// From so many disks on their files are looked at by several threads.
   private static final int MANY = 64;
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final ImageFiles images;
   private final DeletedDisks deleted;
 
-  DisksImpl(Parts parts) {
+  DisksImpl(EngineComponents parts) {
     this.parts = parts;
     this.images = new ImageFiles(parts);
     this.deleted = new DeletedDisks(parts);
@@ -80,7 +80,7 @@ final class DisksImpl implements Disks {
       site.requirePresent();
       Qcow2CreateOptions options = options(site, spec);
       MakeDisk.Plan plan = parts.makeDisk().plan(site, name, spec.formatDevice());
-      Room.requireForLayer(parts.context(), site);
+      FreeSpaceGuard.requireForLayer(parts.context(), site);
       parts
           .verbs()
           .inPool(site, plan.family(), () -> parts.makeDisk().make(plan, MakeDisk.empty(options)));
@@ -235,7 +235,7 @@ final class DisksImpl implements Disks {
   @Override
   public ChainSummary chain(DiskAddress disk) {
     return Problems.guard(() ->
-        Call.asOneLook(() -> {
+        EngineCall.asOneLook(() -> {
           Resolver.Found found = parts.resolver().disk(disk);
           PoolRow pool = found.site().row();
           UUID active = found.disk().activeLayer();

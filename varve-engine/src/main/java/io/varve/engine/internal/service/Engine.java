@@ -17,8 +17,8 @@ import io.varve.engine.Upkeep;
 import io.varve.engine.Varve;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
-import io.varve.engine.internal.Parts;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.replication.CopiesImpl;
@@ -31,7 +31,7 @@ import java.util.Set;
 
 /// The engine behind the facade.
 public final class Engine implements Varve, EngineViews, DiskHost.Provider, GuestHost.Provider {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final boolean isView;
   private final Pools pools;
   private final Disks disks;
@@ -48,7 +48,7 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
   private final DiskHost host;
   private final GuestHost guests;
 
-  private Engine(Parts parts, boolean isView) {
+  private Engine(EngineComponents parts, boolean isView) {
     Context context = parts.context();
     this.parts = parts;
     this.isView = isView;
@@ -75,7 +75,8 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
 
   /// See [Varve#open].
   public static Varve open(EngineConfig config) {
-    return new Engine(Parts.of(MetadataLogs.context(config, MigrationSteps.all())), false);
+    return new Engine(
+        EngineComponents.of(MetadataLogs.context(config, MigrationSteps.all())), false);
   }
 
   @Override

@@ -5,11 +5,11 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.GivenDisk;
@@ -26,9 +26,9 @@ import java.util.List;
 final class GivenDisks {
   private static final String LIBVIRT = "libvirt:";
 
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  GivenDisks(Parts parts) {
+  GivenDisks(EngineComponents parts) {
     this.parts = parts;
   }
 
@@ -85,7 +85,7 @@ final class GivenDisks {
   /// True if the VM has the disk's file open.
   private static boolean has(Runner runner, GivenDisk given) throws IOException {
     for (Path file : given.files()) {
-      if (Runners.disk(runner, file).isPresent()) {
+      if (VmConnector.disk(runner, file).isPresent()) {
         return true;
       }
     }
@@ -146,7 +146,7 @@ final class GivenDisks {
   /// A name that is not in the list may be a domain of libvirt, or a typing error.
   private static Runner connectDomain(String vm) throws VmException {
     try {
-      return Runners.connect(new VmRegistry.Entry(vm, LIBVIRT + vm));
+      return VmConnector.connect(new VmRegistry.Entry(vm, LIBVIRT + vm));
     } catch (VmException e) {
       String cure = "Name a VM in that list, or a libvirt domain.";
       throw new VmException(

@@ -12,7 +12,7 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -44,9 +44,9 @@ import org.jspecify.annotations.Nullable;
 final class Graces {
   private static final Duration LONGEST = Duration.ofDays(3650);
 
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  Graces(Parts parts) {
+  Graces(EngineComponents parts) {
     this.parts = parts;
   }
 

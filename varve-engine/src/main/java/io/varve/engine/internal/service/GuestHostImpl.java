@@ -4,12 +4,12 @@ package io.varve.engine.internal.service;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.serve.GuestHost;
@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
 
 /// Guests whose disks the server exchanges.
 final class GuestHostImpl implements GuestHost {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmsImpl vms;
   private final ServedGuests guests;
 
-  GuestHostImpl(Parts parts, VmsImpl vms) {
+  GuestHostImpl(EngineComponents parts, VmsImpl vms) {
     this.parts = parts;
     this.vms = vms;
     this.guests = new ServedGuests(parts);
@@ -46,7 +46,7 @@ final class GuestHostImpl implements GuestHost {
 
     private <T> T ask(Question<T> question) {
       return Problems.guard(() -> {
-        try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
+        try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
           return question.of(runner.vm());
         }
       });
@@ -66,7 +66,7 @@ final class GuestHostImpl implements GuestHost {
 
     @Override
     public boolean isGone() {
-      try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
+      try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
         return runner.vm().state() == VmState.OFF;
       } catch (VmException e) {
         return e instanceof VmGoneException;

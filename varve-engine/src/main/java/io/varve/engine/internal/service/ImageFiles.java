@@ -8,7 +8,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
@@ -40,11 +40,11 @@ import java.util.function.UnaryOperator;
 
 /// Images that come into a pool, and that go out of it.
 final class ImageFiles {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final CopySource copies;
   private final DiskMoments moments;
 
-  ImageFiles(Parts parts) {
+  ImageFiles(EngineComponents parts) {
     this.parts = parts;
     this.copies = new CopySource(parts.context());
     this.moments = new DiskMoments(parts);

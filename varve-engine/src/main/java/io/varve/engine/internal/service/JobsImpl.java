@@ -10,7 +10,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.StayingLayers;
@@ -52,7 +52,7 @@ public final class JobsImpl implements Jobs {
   private final Compaction compaction;
   private final StayingLayers staying;
 
-  public JobsImpl(Parts parts) {
+  public JobsImpl(EngineComponents parts) {
     this.context = parts.context();
     this.resolver = parts.resolver();
     this.runner = parts.jobs();

@@ -16,7 +16,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.Reaper;
@@ -56,11 +56,11 @@ import java.util.function.UnaryOperator;
 
 /// The verbs on pools.
 final class PoolsImpl implements Pools {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final PoolViews views;
   private final Rescan rescan;
 
-  PoolsImpl(Parts parts) {
+  PoolsImpl(EngineComponents parts) {
     this.parts = parts;
     this.views = new PoolViews(parts.context());
     this.rescan = new Rescan(parts);
@@ -291,7 +291,7 @@ final class PoolsImpl implements Pools {
   }
 
   private void changePoolFile(PoolSite site, UnaryOperator<PoolFile> change) throws IOException {
-    parts.context().rows().requireMigrated(site);
+    parts.context().rows().requireWritable(site);
     parts
         .context()
         .locks()

@@ -5,7 +5,7 @@ import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
 final class PreRevertSnapshots {
   private static final String NAME = "before-revert-";
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final FreeNames names;
 
-  PreRevertSnapshots(Parts parts) {
+  PreRevertSnapshots(EngineComponents parts) {
     this.parts = parts;
     this.names = new FreeNames(parts.context());
   }

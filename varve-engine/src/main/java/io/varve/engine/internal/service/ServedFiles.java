@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,7 +23,7 @@ final class ServedFiles {
   private ServedFiles() {}
 
   /// The VM's local disks, followed by [#of].
-  static List<VmDisk> withLocal(Parts parts, RunningVm guest) throws IOException {
+  static List<VmDisk> withLocal(EngineComponents parts, RunningVm guest) throws IOException {
     List<VmDisk> all = new ArrayList<>(guest.disks());
     all.addAll(of(parts, guest));
     return all;
@@ -33,7 +33,7 @@ final class ServedFiles {
   /// of a pool itself, because the two kinds cannot be snapshotted atomically.
   ///
   /// @param guest connected to the VM's hypervisor, not to the server
-  static List<VmDisk> of(Parts parts, RunningVm guest) throws IOException {
+  static List<VmDisk> of(EngineComponents parts, RunningVm guest) throws IOException {
     List<ServedDisk> served = guest.served();
     OwnFiles files = new OwnFiles(parts.context());
     for (VmDisk disk : served.isEmpty() ? List.<VmDisk>of() : guest.disks()) {
@@ -57,7 +57,7 @@ final class ServedFiles {
   }
 
   /// While the server is stopped, only the name of the socket is known.
-  static boolean isOurs(Parts parts, ServedDisk disk) throws IOException {
+  static boolean isOurs(EngineComponents parts, ServedDisk disk) throws IOException {
     DiskWriters writers = parts.runners().writers();
     return writers.serverOf(disk) != null
         || (writers.homeServer() == null && disk.socket().endsWith(DiskHost.NBD_SOCKET));

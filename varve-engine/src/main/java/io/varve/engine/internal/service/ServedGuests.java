@@ -3,11 +3,11 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
 final class ServedGuests {
   private static final String LIBVIRT = "libvirt:";
 
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  ServedGuests(Parts parts) {
+  ServedGuests(EngineComponents parts) {
     this.parts = parts;
   }
 
@@ -66,7 +66,8 @@ final class ServedGuests {
     if (address == null) {
       return VmState.OFF;
     }
-    try (Runner runner = Runners.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
+    try (Runner runner =
+        VmConnector.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
       return runner.vm().state();
     } catch (VmException _) {
       return VmState.OFF;
@@ -95,7 +96,8 @@ final class ServedGuests {
     if (address == null) {
       return entry;
     }
-    try (Runner runner = Runners.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
+    try (Runner runner =
+        VmConnector.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
       List<ServedDisk> disks = served(runner.vm());
       if (!disks.isEmpty()) {
         return seen(entry.name(), disks);
@@ -152,7 +154,7 @@ final class ServedGuests {
       }
     }
     for (long process : clients(row -> disks.contains(row.export().toString()))) {
-      for (String address : Runners.addressesOf(process)) {
+      for (String address : VmConnector.addressesOf(process)) {
         if (has(address, disks, socket)) {
           return address;
         }
@@ -162,7 +164,7 @@ final class ServedGuests {
   }
 
   static boolean has(String address, List<String> disks, Path socket) {
-    try (Runner runner = Runners.connect(new VmRegistry.Entry(address, address))) {
+    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It does not run, or does not answer.
@@ -184,7 +186,7 @@ final class ServedGuests {
   List<String> domains() throws IOException {
     List<String> addresses = new ArrayList<>();
     parts.runners().registry().all().forEach(each -> addresses.add(programOf(each)));
-    clients(_ -> true).forEach(process -> addresses.addAll(Runners.addressesOf(process)));
+    clients(_ -> true).forEach(process -> addresses.addAll(VmConnector.addressesOf(process)));
     return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
   }
 

@@ -6,7 +6,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Snapshots;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -44,10 +44,10 @@ final class SnapshotDeletes {
   private record Selected(
       Resolver.Found found, List<SnapshotRow> storage, List<DiskAddress> compute) {}
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final ComputeService compute;
 
-  SnapshotDeletes(Parts parts) {
+  SnapshotDeletes(EngineComponents parts) {
     this.parts = parts;
     this.compute = new ComputeService(parts);
   }

@@ -11,12 +11,12 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.replication.ReplicaHolds;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FreeNames;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The verbs on snapshots.
 final class SnapshotsImpl implements Snapshots {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Graces graces;
   private final PreRevertSnapshots left;
   private final FreeNames names;
@@ -52,7 +52,7 @@ final class SnapshotsImpl implements Snapshots {
   private final DiskSnapshots taking;
   private final SnapshotDeletes deletes;
 
-  SnapshotsImpl(Parts parts) {
+  SnapshotsImpl(EngineComponents parts) {
     this.parts = parts;
     this.graces = new Graces(parts);
     this.left = new PreRevertSnapshots(parts);
@@ -88,7 +88,7 @@ final class SnapshotsImpl implements Snapshots {
                   found.site(),
                   kind == SnapshotKind.STORAGE ? Verb.STORAGE_SNAPSHOT : Verb.COMPUTE_SNAPSHOT);
               names.require(found, name);
-              Room.requireForLayer(parts.context(), found.site());
+              FreeSpaceGuard.requireForLayer(parts.context(), found.site());
               if (kind == SnapshotKind.STORAGE) {
                 taking.take(found, name, remark);
               } else {
@@ -139,7 +139,7 @@ final class SnapshotsImpl implements Snapshots {
               UsedDisks.requireNoGuest(parts, found, name);
               if (keepAs != null) {
                 names.require(found, keepAs);
-                Room.requireForLayer(parts.context(), found.site());
+                FreeSpaceGuard.requireForLayer(parts.context(), found.site());
               }
               Optional<SnapshotRow> row = storageRow(found, name);
               if (row.isPresent()) {

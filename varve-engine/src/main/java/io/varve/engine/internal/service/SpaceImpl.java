@@ -6,7 +6,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Space;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.AddressMaps;
@@ -40,9 +40,9 @@ import org.jspecify.annotations.Nullable;
 /// Accounts of the space of each disk. Takes no lock: a delete or merge meanwhile makes figures of
 /// before or after, or a layer that cannot be read.
 final class SpaceImpl implements Space {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  SpaceImpl(Parts parts) {
+  SpaceImpl(EngineComponents parts) {
     this.parts = parts;
   }
 

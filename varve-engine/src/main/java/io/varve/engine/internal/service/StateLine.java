@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
 /// @param beneath the next one beneath each, by name; none for the first
 /// @param here what the disk itself stands on, or null
 record StateLine(Map<String, String> beneath, @Nullable String here) {
-  static StateLine of(Parts parts, Resolver.Found disk) throws IOException {
+  static StateLine of(EngineComponents parts, Resolver.Found disk) throws IOException {
     return disk.site().virtual() ? ofLayers(parts, disk) : ofImage(parts, disk);
   }
 
-  private static StateLine ofLayers(Parts parts, Resolver.Found disk) {
+  private static StateLine ofLayers(EngineComponents parts, Resolver.Found disk) {
     Map<UUID, LayerRow> layers = new HashMap<>();
     Map<UUID, String> names = new HashMap<>();
     parts
@@ -59,7 +59,7 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
     return null;
   }
 
-  private static StateLine ofImage(Parts parts, Resolver.Found disk) throws IOException {
+  private static StateLine ofImage(EngineComponents parts, Resolver.Found disk) throws IOException {
     Map<String, String> beneath = new HashMap<>();
     String here = null;
     for (SnapshotView view : parts.snapshotViews().list(disk)) {

@@ -6,7 +6,7 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Upkeep;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.adopt.AdoptDisks;
 import io.varve.engine.internal.adopt.AdoptPlan;
 import io.varve.engine.internal.adopt.AdoptScan;
@@ -24,9 +24,9 @@ import java.util.Set;
 
 /// Files that came by another way, or into disorder.
 final class UpkeepImpl implements Upkeep {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  UpkeepImpl(Parts parts) {
+  UpkeepImpl(EngineComponents parts) {
     this.parts = parts;
   }
 

@@ -4,8 +4,8 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -25,7 +25,7 @@ final class UsedDisks {
   private UsedDisks() {}
 
   /// @param target the snapshot that the disk is to go back to, if that is what it is for
-  static void requireUnused(Parts parts, Resolver.Found found, @Nullable String target)
+  static void requireUnused(EngineComponents parts, Resolver.Found found, @Nullable String target)
       throws IOException {
     LayerRow active = parts.context().read(tx -> tx.layer(found.disk().activeLayer())).orElse(null);
     Path file = active == null ? null : found.site().file(active);
@@ -39,10 +39,10 @@ final class UsedDisks {
     }
   }
 
-  /// Like [Verbs#requireNoGuest], with the commands that free a disk that is in use.
+  /// Like [OperationRunner#requireNoGuest], with the commands that free a disk that is in use.
   ///
   /// @param target the snapshot that the disk is to be reverted to, or null
-  static void requireNoGuest(Parts parts, Resolver.Found found, @Nullable String target)
+  static void requireNoGuest(EngineComponents parts, Resolver.Found found, @Nullable String target)
       throws IOException {
     try {
       parts.verbs().requireNoGuest(List.of(found));
@@ -53,7 +53,7 @@ final class UsedDisks {
 
   /// @param target the snapshot that the disk is to go back to, or null
   private static RefusedException served(
-      Parts parts, Resolver.Found found, @Nullable String target, ImageInUseException e)
+      EngineComponents parts, Resolver.Found found, @Nullable String target, ImageInUseException e)
       throws IOException {
     String address = found.address();
     return new RefusedException(
@@ -70,7 +70,8 @@ final class UsedDisks {
   }
 
   /// The command that takes the VM back, and the one that makes it known where it is not.
-  private static String restart(Parts parts, String disk, String target) throws IOException {
+  private static String restart(EngineComponents parts, String disk, String target)
+      throws IOException {
     for (VmRegistry.Entry vm : parts.runners().registry().all()) {
       if (vm.recordedDisks().stream().anyMatch(seen -> seen.address().equals(disk))) {
         String revert = "varve vm revert " + vm.name() + "@" + target + " --restart";
@@ -85,7 +86,7 @@ final class UsedDisks {
 
   /// @throws ImageInUseException again, where no known VM has the disk
   static RefusedException refusal(
-      Parts parts, Resolver.Found found, @Nullable String target, ImageInUseException e)
+      EngineComponents parts, Resolver.Found found, @Nullable String target, ImageInUseException e)
       throws IOException {
     Path file = found.site().file(Layers.active(parts.context(), found.disk()));
     try (Runner runner = parts.runners().holding(file, e)) {

@@ -11,7 +11,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
@@ -20,7 +20,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneChange;
@@ -57,14 +57,14 @@ import org.jspecify.annotations.Nullable;
 final class VmClones {
   private static final String FIRMWARE = "uefi-vars";
 
-  private final Parts parts;
+  private final EngineComponents parts;
   private final Vms vms;
   private final VmDisks disks;
   private final VmSnapshots states;
   private final ClonesImpl clones;
   private final DisksImpl ofDisks;
 
-  VmClones(Parts parts, Vms vms, VmDisks disks, VmSnapshots states) {
+  VmClones(EngineComponents parts, Vms vms, VmDisks disks, VmSnapshots states) {
     this.parts = parts;
     this.vms = vms;
     this.disks = disks;
@@ -364,7 +364,7 @@ final class VmClones {
     String name = copy.name();
     String address;
     try {
-      address = Runners.addressBeside(original.entry.guestAddress(), name);
+      address = VmConnector.addressBeside(original.entry.guestAddress(), name);
     } catch (UnsupportedOperationException _) {
       // The driver cannot predict the address; the output asks the user to add the clone.
       return null;
@@ -379,7 +379,7 @@ final class VmClones {
             });
     VmRegistry registry = parts.runners().registry();
     if (defined) {
-      undo.add("the definition " + address, () -> Runners.deleteDefinition(address));
+      undo.add("the definition " + address, () -> VmConnector.deleteDefinition(address));
       registry.add(new VmRegistry.Entry(name, address));
     } else {
       registry.expect(new VmRegistry.Entry(name, address), copy.files());

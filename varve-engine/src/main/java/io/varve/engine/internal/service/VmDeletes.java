@@ -7,7 +7,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -37,13 +37,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Deletes VMs and VM snapshots, by applying `disk delete` or `snapshot delete` to each disk.
 final class VmDeletes {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmDisks disks;
   private final VmSnapshots states;
   private final DisksImpl ofDisks;
   private final SnapshotDeletes ofSnapshots;
 
-  VmDeletes(Parts parts, VmDisks disks, VmSnapshots states) {
+  VmDeletes(EngineComponents parts, VmDisks disks, VmSnapshots states) {
     this.parts = parts;
     this.disks = disks;
     this.states = states;

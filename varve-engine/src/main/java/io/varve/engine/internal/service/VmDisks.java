@@ -8,9 +8,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.OwnFiles;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// Finds the disks of a VM that are in pools. It asks the VM, and uses the recorded disks if the VM
 /// is off and has no stored definition.
 final class VmDisks {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final OwnFiles files;
   private final ServedGuests guests;
 
@@ -103,7 +103,7 @@ final class VmDisks {
     return disks.stream().map(ExcludedDisk::label).collect(Collectors.joining(", "));
   }
 
-  VmDisks(Parts parts) {
+  VmDisks(EngineComponents parts) {
     this.parts = parts;
     this.files = new OwnFiles(parts.context());
     this.guests = new ServedGuests(parts);
@@ -161,8 +161,8 @@ final class VmDisks {
     if (!hasIntents(vm)) {
       return;
     }
-    String why = Call.unfinished(vm);
-    String cure = Call.cure(vm);
+    String why = EngineCall.unfinished(vm);
+    String cure = EngineCall.cure(vm);
     throw new BusyException(
         ProblemCode.BUSY,
         "VM '%s' is still needed: %s"
@@ -187,8 +187,8 @@ final class VmDisks {
     parts.runners().registry().requireListed(vm);
     settle(null);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
-    if (Call.unfinished(vm) == null || entry.recordedDisks().isEmpty()) {
-      return Call.asOneLook(() -> now(entry));
+    if (EngineCall.unfinished(vm) == null || entry.recordedDisks().isEmpty()) {
+      return EngineCall.asOneLook(() -> now(entry));
     }
     List<DiskAddress> disks =
         recordedDisks(entry).stream().map(disk -> DiskAddress.parse(disk.address())).toList();
@@ -206,7 +206,7 @@ final class VmDisks {
     parts.runners().registry().requireListed(vm);
     settle(vm);
     VmRegistry.Entry entry = parts.runners().registry().require(vm);
-    return Call.asOneLook(() -> now(entry));
+    return EngineCall.asOneLook(() -> now(entry));
   }
 
   /// If the VM has its disks from the server, changes its address to go through the server.

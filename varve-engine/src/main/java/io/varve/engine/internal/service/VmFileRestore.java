@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.verb.ReturnFiles;
 import io.varve.engine.internal.vm.Runner;
@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Compares a VM's UEFI variables and TPM state with those of a snapshot.
 final class VmFileRestore {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  VmFileRestore(Parts parts) {
+  VmFileRestore(EngineComponents parts) {
     this.parts = parts;
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
@@ -47,7 +47,7 @@ record VmInventory(
     }
   }
 
-  static VmInventory of(Parts parts, Runner runner) throws IOException {
+  static VmInventory of(EngineComponents parts, Runner runner) throws IOException {
     RunningVm vm = runner.vm();
     VmState state = vm.state();
     OwnFiles files = new OwnFiles(parts.context());
@@ -107,7 +107,8 @@ record VmInventory(
     static final BesideServer NOTHING = new BesideServer(null, List.of());
   }
 
-  static BesideServer besideServer(Parts parts, VmRegistry.Entry entry) throws IOException {
+  static BesideServer besideServer(EngineComponents parts, VmRegistry.Entry entry)
+      throws IOException {
     if (entry.address().equals(entry.guestAddress())) {
       return BesideServer.NOTHING;
     }
@@ -124,7 +125,7 @@ record VmInventory(
   }
 
   /// The same VM with [ServedFiles#of] among its local disks.
-  VmInventory withServedAsLocal(Parts parts, Runner guest) throws IOException {
+  VmInventory withServedAsLocal(EngineComponents parts, Runner guest) throws IOException {
     List<Local> all = new ArrayList<>(local);
     List<ServedDisk> otherServed = new ArrayList<>(served);
     List<ExcludedDisk> otherRemote = new ArrayList<>(remote);
@@ -163,7 +164,7 @@ record VmInventory(
 
   /// Records its disks for times when it cannot be reached, unless a file may be a disk that is not
   /// recognized now: one that is missing, or a layer of an unfinished operation.
-  void record(Parts parts, String vm) throws IOException {
+  void record(EngineComponents parts, String vm) throws IOException {
     VmDisks disks = new VmDisks(parts);
     boolean complete =
         local.stream()

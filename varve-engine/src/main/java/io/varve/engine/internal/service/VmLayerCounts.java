@@ -3,7 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
@@ -20,7 +20,7 @@ import java.util.List;
 final class VmLayerCounts {
   private VmLayerCounts() {}
 
-  static List<VmLayerCount> all(Parts parts) throws IOException {
+  static List<VmLayerCount> all(EngineComponents parts) throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();
     for (VmRegistry.Entry entry : parts.runners().registry().all()) {
       if (entry.address().startsWith("libvirt:")) {
@@ -36,7 +36,7 @@ final class VmLayerCounts {
     return counts;
   }
 
-  private static List<VmLayerCount> of(Parts parts, Runner runner) throws IOException {
+  private static List<VmLayerCount> of(EngineComponents parts, Runner runner) throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();
     for (VmDisk disk : runner.vm().disks()) {
       Resolver.Found found = new OwnFiles(parts.context()).disk(disk.file());

@@ -3,10 +3,10 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -26,9 +26,9 @@ final class VmRegistration {
 
   private static final Duration STEP = Duration.ofMillis(50);
 
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  VmRegistration(Parts parts) {
+  VmRegistration(EngineComponents parts) {
     this.parts = parts;
   }
 
@@ -86,7 +86,7 @@ final class VmRegistration {
   private boolean hasAddress(VmRegistry.Entry known, VmRegistry.Entry vm) throws IOException {
     if (known.hasDefinition() && vm.hasDefinition()) {
       try (Runner old = parts.runners().connectGuest(known.name());
-          Runner added = Runners.connect(new VmRegistry.Entry(vm.name(), vm.guestAddress()))) {
+          Runner added = VmConnector.connect(new VmRegistry.Entry(vm.name(), vm.guestAddress()))) {
         VmIdentity identity = added.vm().identity();
         return identity != null
             && parts
@@ -107,7 +107,8 @@ final class VmRegistration {
     }
     try (Runner runner = parts.runners().connect(known.name())) {
       for (VmDisk disk : disks) {
-        if (runner.vm().state() != VmState.OFF && Runners.disk(runner, disk.file()).isPresent()) {
+        if (runner.vm().state() != VmState.OFF
+            && VmConnector.disk(runner, disk.file()).isPresent()) {
           return true;
         }
       }

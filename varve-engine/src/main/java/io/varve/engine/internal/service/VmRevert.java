@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.FileFacts;
@@ -32,14 +32,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Reverts a VM: its disks, its other files and, if it was saved, its memory.
 final class VmRevert {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmSnapshots snapshots;
   private final VmStateCapture notes;
   private final PreRevertSnapshots left;
   private final FreeNames names;
   private final VmFileRestore former;
 
-  VmRevert(Parts parts, VmSnapshots snapshots) {
+  VmRevert(EngineComponents parts, VmSnapshots snapshots) {
     this.parts = parts;
     this.snapshots = snapshots;
     this.notes = new VmStateCapture(parts);

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
@@ -39,13 +39,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Groups the snapshots of a VM's disks into VM snapshots.
 final class VmSnapshots {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmStates states;
 
   /// A snapshot of one disk.
   private record Named(UUID id, String name, long when) {}
 
-  VmSnapshots(Parts parts) {
+  VmSnapshots(EngineComponents parts) {
     this.parts = parts;
     this.states = new VmStates(parts.context());
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Saves what a VM has besides its disks, for snapshots that do not switch it to new layers.
 final class VmStateCapture {
-  private final Parts parts;
+  private final EngineComponents parts;
 
-  VmStateCapture(Parts parts) {
+  VmStateCapture(EngineComponents parts) {
     this.parts = parts;
   }
 

@@ -2,8 +2,8 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.VarveException;
-import io.varve.engine.internal.Parts;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Layers;
@@ -26,11 +26,11 @@ import java.util.UUID;
 
 /// Builds the views of VMs, including unreachable ones.
 final class VmViews {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmDisks disks;
   private final VmSnapshots snapshots;
 
-  VmViews(Parts parts, VmDisks disks, VmSnapshots snapshots) {
+  VmViews(EngineComponents parts, VmDisks disks, VmSnapshots snapshots) {
     this.parts = parts;
     this.disks = disks;
     this.snapshots = snapshots;
@@ -67,8 +67,8 @@ final class VmViews {
           throughServer && all.state() != VmState.OFF ? "varve serve" : runner.vm().program(),
           all.local().stream().map(VmViews::view).toList(),
           snapshots.of(all.inPools(), states),
-          Call.unfinished(name),
-          Call.cure(name),
+          EngineCall.unfinished(name),
+          EngineCall.cure(name),
           all.excluded());
     } catch (IOException | RuntimeException e) {
       return unreachable(
@@ -106,8 +106,8 @@ final class VmViews {
           null,
           views,
           snapshots.of(last, states),
-          Call.unfinished(entry.name()),
-          Call.cure(entry.name()));
+          EngineCall.unfinished(entry.name()),
+          EngineCall.cure(entry.name()));
     }
     VarveException why = gone && unavailable != null ? unavailable : problem;
     return new VmView(

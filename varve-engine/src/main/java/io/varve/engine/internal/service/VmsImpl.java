@@ -7,21 +7,21 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Vms;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.verb.LiveDisk;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmCatalog;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Implements [Vms].
 final class VmsImpl implements Vms {
-  private final Parts parts;
+  private final EngineComponents parts;
   private final VmDisks disks;
   private final VmSnapshots snapshots;
   private final VmViews views;
@@ -66,7 +66,7 @@ final class VmsImpl implements Vms {
   private final DiskMoments moments;
   private final VmDeletes deletes;
 
-  VmsImpl(Parts parts) {
+  VmsImpl(EngineComponents parts) {
     this.parts = parts;
     this.disks = new VmDisks(parts);
     this.snapshots = new VmSnapshots(parts);
@@ -78,7 +78,7 @@ final class VmsImpl implements Vms {
     this.deletes = new VmDeletes(parts, disks, snapshots);
   }
 
-  private Runners runners() {
+  private VmConnector runners() {
     return parts.runners();
   }
 
@@ -86,7 +86,7 @@ final class VmsImpl implements Vms {
   public VmView add(String name, String address) {
     Names.check("VM", name);
     return Problems.guard(() -> {
-      Runners.requireAddress(address);
+      VmConnector.requireAddress(address);
       new VmRegistration(parts).add(new VmRegistry.Entry(name, address));
       disks.settle(name);
       disks.followToServer(name);
@@ -187,7 +187,7 @@ final class VmsImpl implements Vms {
       PendingRemark remark) {
     Names.check("snapshot", snapshot);
     return Problems.guard(
-        () -> Call.asOneLook(() -> takeAll(name, snapshot, spec, excluded, remark)));
+        () -> EngineCall.asOneLook(() -> takeAll(name, snapshot, spec, excluded, remark)));
   }
 
   private VmSnapshotOutcome takeAll(
@@ -238,7 +238,7 @@ final class VmsImpl implements Vms {
                 names.require(disk, snapshot);
               }
               List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
-              sites.forEach(site -> Room.requireForLayer(parts.context(), site));
+              sites.forEach(site -> FreeSpaceGuard.requireForLayer(parts.context(), site));
               if (inside) {
                 SwitchOutcome outcome = this.inside.take(name, found, snapshot, spec, own, remark);
                 return outcome(name, found, snapshot, own, outcome);
@@ -330,7 +330,7 @@ final class VmsImpl implements Vms {
               .resolver()
               .storageSnapshot(disk.disk(), DiskAddress.parse(disk.address()).at(snapshot));
           if (keepAs != null) {
-            Room.requireForLayer(parts.context(), disk.site());
+            FreeSpaceGuard.requireForLayer(parts.context(), disk.site());
           }
         }
       }

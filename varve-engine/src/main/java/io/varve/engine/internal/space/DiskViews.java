@@ -5,8 +5,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -73,7 +73,7 @@ public final class DiskViews {
 
   /// Tells of a verb that was cut short and could not be dealt with for this look.
   public static DiskView marked(DiskView disk) {
-    String unfinished = Call.unfinished(disk.id());
+    String unfinished = EngineCall.unfinished(disk.id());
     return unfinished == null ? disk : disk.withProblem(unfinished);
   }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.space;
 
+import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Looks;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.model.SpaceView;
 import io.varve.ffi.FileStat;
@@ -231,7 +231,7 @@ public final class LayerSpaces {
   }
 
   private static LayerSpace read(Path file) throws IOException {
-    return Looks.steady(() -> readOnce(file));
+    return ConcurrentReadRetry.steady(() -> readOnce(file));
   }
 
   private static LayerSpace readOnce(Path file) throws IOException {

@@ -5,9 +5,9 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Looks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Family;
@@ -136,7 +136,7 @@ public final class SnapshotViews {
 
   private List<SnapshotView> compute(Resolver.Found found, Family family, Path file)
       throws IOException {
-    return Looks.steady(() -> inside(found, family, file));
+    return ConcurrentReadRetry.steady(() -> inside(found, family, file));
   }
 
   private List<SnapshotView> inside(Resolver.Found found, Family family, Path file)

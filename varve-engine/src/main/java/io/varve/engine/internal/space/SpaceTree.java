@@ -4,8 +4,8 @@ package io.varve.engine.internal.space;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Looks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
@@ -221,7 +221,7 @@ public final class SpaceTree {
     if (node.said() == null || node.said().inside().isEmpty()) {
       return 0;
     }
-    return Looks.steady(() -> {
+    return ConcurrentReadRetry.steady(() -> {
       try (Qcow2Layer layer = LayerFiles.openToLook(site.file(node.layer()))) {
         return layer.snapshots().freedByDeleting(layer.snapshots().list());
       }

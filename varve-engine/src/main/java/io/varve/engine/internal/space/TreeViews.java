@@ -5,9 +5,9 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Looks;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FileFacts;
@@ -48,7 +48,7 @@ public final class TreeViews {
 
   /// The tree: the disk's own layers, what lies beneath them, and the first layer of each clone.
   public SnapshotTree tree(Resolver.Found found, boolean withSpace) throws IOException {
-    return Looks.steady(() -> treeNow(found, withSpace));
+    return ConcurrentReadRetry.steady(() -> treeNow(found, withSpace));
   }
 
   private SnapshotTree treeNow(Resolver.Found found, boolean withSpace) throws IOException {

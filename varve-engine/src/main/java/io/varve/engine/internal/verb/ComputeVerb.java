@@ -7,11 +7,11 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Served;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
@@ -155,7 +155,7 @@ public final class ComputeVerb extends StepListOperation<ComputeVerb.Change> {
 
   /// Changes the image. Can be repeated.
   private static Changed change(PoolSite site, Change it) throws IOException {
-    return Served.by(
+    return CloseQuietly.by(
         LayerFiles.openActive(site.file(it.file), it.layer),
         layer -> {
           Optional<InternalSnapshot> there = it.in(layer.snapshots().list());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
-import io.varve.engine.internal.pool.Room;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
@@ -23,13 +23,13 @@ final class CopyNeed {
 
   /// Refuses a copy for which there is no room. By the indexes; where these tell of too much, the
   /// data is read, because blocks of zeros are not copied.
-  static void require(Room room, Chain from) throws IOException {
+  static void require(FreeSpaceGuard room, Chain from) throws IOException {
     room.require("the copy", of(room, from));
   }
 
   /// What a copy takes. Where the indexes tell of more than there is room for, and the data of
   /// less, it is the latter.
-  static long of(Room room, Chain from) throws IOException {
+  static long of(FreeSpaceGuard room, Chain from) throws IOException {
     long most = with(dataBytes(from, Long.MAX_VALUE, false));
     if (most <= room.usable()) {
       return most;

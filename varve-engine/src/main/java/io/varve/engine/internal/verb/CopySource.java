@@ -2,8 +2,8 @@
 package io.varve.engine.internal.verb;
 
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DiskView;
 import io.varve.image.Layer;
@@ -71,7 +71,7 @@ public final class CopySource {
   /// A block device has the room that it has.
   private void requireRoom(Chain from, FileStorage file) throws IOException {
     if (!file.capabilities().fixedSize()) {
-      CopyNeed.require(Room.in(context, LayerFiles.folderOf(file.path())), from);
+      CopyNeed.require(FreeSpaceGuard.in(context, LayerFiles.folderOf(file.path())), from);
     }
   }
 
@@ -80,7 +80,7 @@ public final class CopySource {
     return (file, identity) -> {
       Storage source = from.storage();
       if (!file.capabilities().fixedSize()) {
-        Room.in(context, LayerFiles.folderOf(file.path()))
+        FreeSpaceGuard.in(context, LayerFiles.folderOf(file.path()))
             .require("the copy", Math.min(source.size(), source.allocatedBytes()));
         file.truncate(source.size());
       }
@@ -174,7 +174,7 @@ public final class CopySource {
     Path folder = Path.of(target.storage().name()).getParent();
     return target.storage().capabilities().fixedSize() || folder == null
         ? plain
-        : Room.watched(context, folder, plain);
+        : FreeSpaceGuard.watched(context, folder, plain);
   }
 
   private static int threads() {

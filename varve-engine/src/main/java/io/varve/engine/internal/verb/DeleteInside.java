@@ -11,7 +11,7 @@ import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.SpaceView;
@@ -43,9 +43,9 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
   /// An image before the snapshot goes.
   private record Before(Path file, SpaceView held, long allocated) {}
 
-  private final Runners runners;
+  private final VmConnector runners;
 
-  public DeleteInside(Context context, Journal journal, Runners runners) {
+  public DeleteInside(Context context, Journal journal, VmConnector runners) {
     super("snapshot-inside-delete", Deleted.class, context, journal);
     this.runners = runners;
   }

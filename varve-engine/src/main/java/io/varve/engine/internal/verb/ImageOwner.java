@@ -6,7 +6,7 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.image.ImageInUseException;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// The image of a disk with snapshots inside. Varve changes it while it is at rest; else the VM
 /// that has it open does.
 final class ImageOwner {
-  private final Runners runners;
+  private final VmConnector runners;
   private final Path file;
   private final UUID layer;
   private final boolean quiesce;
@@ -30,7 +30,7 @@ final class ImageOwner {
 
   /// @param args of a verb, with the `file` and the id of its `layer`, and the `vm` that has it
   ///   open; `quiesce` if the verb freezes the guest
-  ImageOwner(Runners runners, PoolSite site, Args args) {
+  ImageOwner(VmConnector runners, PoolSite site, Args args) {
     this.runners = runners;
     this.file = site.file(args.text("file"));
     this.layer = args.id("layer");
@@ -109,7 +109,7 @@ final class ImageOwner {
       open.flush();
     } catch (ImageInUseException e) {
       try (Runner runner = runners.holding(file, e)) {
-        VmDisk disk = Runners.disk(runner, file).orElseThrow(() -> e);
+        VmDisk disk = VmConnector.disk(runner, file).orElseThrow(() -> e);
         runner.vm().inside().delete(disk, entry.name(), entry.id());
       }
     }

@@ -5,10 +5,10 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.verb.InsideTree.State;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
@@ -68,7 +68,7 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
 
   private CopySource.Copied make(MakeDisk.Plan plan, List<State> states, Qcow2CreateOptions shape)
       throws IOException {
-    Room room = Room.in(context, plan.site().folder());
+    FreeSpaceGuard room = FreeSpaceGuard.in(context, plan.site().folder());
     room.require("the import", need(room, states));
     Imported it = new Imported(plan.disk(), states.stream().map(State::layer).toList());
     long[] copied = new long[1];
@@ -106,7 +106,7 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
     });
   }
 
-  private static long need(Room room, List<State> states) throws IOException {
+  private static long need(FreeSpaceGuard room, List<State> states) throws IOException {
     long bytes = 0;
     for (State state : states) {
       State parent = state.parent();

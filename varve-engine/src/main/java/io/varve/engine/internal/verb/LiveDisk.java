@@ -9,7 +9,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
@@ -26,7 +26,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open) {
   public static LiveDisk of(Context context, Runner runner, Resolver.Found found)
       throws IOException {
     Path file = found.site().file(Layers.active(context, found.disk()));
-    return Runners.disk(runner, file)
+    return VmConnector.disk(runner, file)
         .map(disk -> new LiveDisk(found, disk))
         .orElseThrow(() ->
             new BusyException(

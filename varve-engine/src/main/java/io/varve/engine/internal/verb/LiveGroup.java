@@ -7,8 +7,8 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Steps;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
@@ -16,8 +16,8 @@ import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
 import io.varve.engine.internal.vm.ServerAddress;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -182,14 +182,14 @@ final class LiveGroup {
 
   /// True if the caller means the VM, or one of the disks that are left.
   boolean isMeant() {
-    return Call.means(args.text("vm"))
-        || left().stream().anyMatch(each -> Call.means(each.args().id("disk")));
+    return EngineCall.means(args.text("vm"))
+        || left().stream().anyMatch(each -> EngineCall.means(each.args().id("disk")));
   }
 
   /// The file that the VM, or its stored definition, has as a disk; null if there is none.
   ///
   /// @throws BusyException if the VM does not answer, and the image locks do not show it either
-  private @Nullable Path diskNow(Runners runners, String device) throws IOException {
+  private @Nullable Path diskNow(VmConnector runners, String device) throws IOException {
     try (Runner runner = runners.connect(program(runners))) {
       return runner.vm().disks().stream()
           .filter(disk -> disk.device().equals(device))
@@ -211,20 +211,20 @@ final class LiveGroup {
 
   /// The name of what has the disks open: the VM, or Varve's own server, which may have those of a
   /// VM with a name.
-  private String program(Runners runners) throws IOException {
+  private String program(VmConnector runners) throws IOException {
     String vm = args.text("vm");
     String address = runners.registry().find(vm).map(VmRegistry.Entry::address).orElse(vm);
     return ServerAddress.is(address) ? ServerAddress.server(address) : vm;
   }
 
   /// True if Varve's own server has the disks open, or had.
-  boolean isServed(Runners runners) throws IOException {
+  boolean isServed(VmConnector runners) throws IOException {
     return ServerAddress.is(program(runners));
   }
 
   /// True if that was killed. The verb that meets this leaves its intent to the next server, which
   /// has to find the layers as they were.
-  boolean isServerGone(Runners runners) throws IOException {
+  boolean isServerGone(VmConnector runners) throws IOException {
     if (!isServed(runners) || !runners.writers().isGone(program(runners))) {
       return false;
     }
@@ -238,11 +238,11 @@ final class LiveGroup {
   }
 
   /// True if the VM, or its definition, has one of the new layers as the disk of these args.
-  boolean isNamed(Runners runners) throws IOException {
+  boolean isNamed(VmConnector runners) throws IOException {
     return isNamed(runners, args.text("device"));
   }
 
-  boolean isNamed(Runners runners, String device) throws IOException {
+  boolean isNamed(VmConnector runners, String device) throws IOException {
     Path now = diskNow(runners, device);
     if (now == null || !Files.exists(now)) {
       return false;
@@ -258,7 +258,7 @@ final class LiveGroup {
 
   /// Waits until the VM is done with the order: libvirt goes on with one whose sender has died. A
   /// VM that cannot be reached is judged by its locks.
-  void settle(Runners runners) throws IOException {
+  void settle(VmConnector runners) throws IOException {
     try (Runner runner = runners.connect(program(runners))) {
       try {
         runner.vm().recover(List.of(), false);
@@ -273,7 +273,7 @@ final class LiveGroup {
   }
 
   /// Has the stored definition of the VM name the new layer of this disk, and none below it.
-  void follow(Runners runners) throws IOException {
+  void follow(VmConnector runners) throws IOException {
     List<NewLayer> layers = left().stream().filter(this::isThis).map(LiveGroup::layer).toList();
     try (Runner runner = runners.connect(program(runners))) {
       runner.vm().moved(layers);
@@ -290,7 +290,7 @@ final class LiveGroup {
 
   /// The VM closes all new layers, and its guest goes on. An order to switch that the VM has yet to
   /// carry out fails from then on, so that only then it is certain that it does not switch.
-  void letAllGo(Runners runners, boolean thaw) throws IOException {
+  void letAllGo(VmConnector runners, boolean thaw) throws IOException {
     letGo(runners, layersLeft(), thaw);
   }
 
@@ -298,7 +298,7 @@ final class LiveGroup {
   ///
   /// @param unused the layer, or null if the VM writes to it
   /// @param thaw the verb was to freeze the guest
-  void letGo(Runners runners, @Nullable Path unused, boolean thaw) throws IOException {
+  void letGo(VmConnector runners, @Nullable Path unused, boolean thaw) throws IOException {
     VmDisk disk = new VmDisk(args.text("device"), Path.of(""), true);
     letGo(
         runners,
@@ -306,7 +306,7 @@ final class LiveGroup {
         thaw);
   }
 
-  private void letGo(Runners runners, List<NewLayer> unused, boolean thaw) throws IOException {
+  private void letGo(VmConnector runners, List<NewLayer> unused, boolean thaw) throws IOException {
     if (thaw) {
       thawServed(runners);
     }
@@ -329,7 +329,7 @@ final class LiveGroup {
   }
 
   /// A guest cannot thaw before the server has its disk open. The server thaws it then.
-  private void thawServed(Runners runners) throws IOException {
+  private void thawServed(VmConnector runners) throws IOException {
     GuestAddress served =
         runners
             .registry()
@@ -342,7 +342,7 @@ final class LiveGroup {
   }
 
   /// True if the VM is off and has a definition to start it from.
-  boolean isOff(Runners runners) throws IOException {
+  boolean isOff(VmConnector runners) throws IOException {
     try (Runner runner = runners.connect(program(runners))) {
       return runner.vm().state() == VmState.OFF;
     } catch (VmGoneException | NotFoundException _) {

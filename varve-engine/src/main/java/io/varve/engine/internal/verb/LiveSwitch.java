@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.FileFacts;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -36,7 +36,7 @@ final class LiveSwitch {
     this.group = group;
   }
 
-  boolean happened(Runners runners) throws IOException {
+  boolean happened(VmConnector runners) throws IOException {
     for (LiveGroup.Member member : group.members()) {
       if (!Files.exists(next(member))) {
         return false;

@@ -9,7 +9,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -25,9 +25,9 @@ import java.util.UUID;
 public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
   record Loaded(UUID disk, UUID group, String file, UUID layer, String name, String vm) {}
 
-  private final Runners runners;
+  private final VmConnector runners;
 
-  public LoadInside(Context context, Journal journal, Runners runners) {
+  public LoadInside(Context context, Journal journal, VmConnector runners) {
     super("revert-inside-live", Loaded.class, context, journal);
     this.runners = runners;
   }

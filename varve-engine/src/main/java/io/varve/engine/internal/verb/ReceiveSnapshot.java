@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -51,9 +51,9 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     }
   }
 
-  private final Verbs verbs;
+  private final OperationRunner verbs;
 
-  public ReceiveSnapshot(Context context, Journal journal, Verbs verbs) {
+  public ReceiveSnapshot(Context context, Journal journal, OperationRunner verbs) {
     super("snapshot-receive", Received.class, context, journal);
     this.verbs = verbs;
   }

@@ -11,8 +11,8 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.Room;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.image.qcow2.Qcow2Info;
@@ -99,7 +99,8 @@ public final class Resize extends StepListOperation<Resize.Resized> {
       Path file = found.site().file(active);
       long taken = l1Bytes(layer.info(), newSize) - l1Bytes(layer.info(), layer.size());
       if (taken > 0 && Files.isRegularFile(file)) {
-        Room.in(context, LayerFiles.folderOf(file)).require("the index of a larger disk", taken);
+        FreeSpaceGuard.in(context, LayerFiles.folderOf(file))
+            .require("the index of a larger disk", taken);
       }
     }
   }

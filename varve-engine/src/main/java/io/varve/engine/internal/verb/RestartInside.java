@@ -13,7 +13,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
@@ -40,10 +40,10 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
     }
   }
 
-  private final Runners runners;
+  private final VmConnector runners;
   private final RevertInside atRest;
 
-  public RestartInside(Context context, Journal journal, Runners runners, RevertInside atRest) {
+  public RestartInside(Context context, Journal journal, VmConnector runners, RevertInside atRest) {
     super("revert-inside-restart", Restarted.class, context, journal);
     this.runners = runners;
     this.atRest = atRest;

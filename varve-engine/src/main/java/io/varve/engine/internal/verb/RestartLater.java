@@ -12,7 +12,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
@@ -32,9 +32,9 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
   /// @param layer that the disk was reverted to, and that the VM gets as `device`
   record Start(UUID disk, UUID layer, String vm, String device) {}
 
-  private final Runners runners;
+  private final VmConnector runners;
 
-  public RestartLater(Context context, Journal journal, Runners runners) {
+  public RestartLater(Context context, Journal journal, VmConnector runners) {
     super("revert-live-start", Start.class, context, journal);
     this.runners = runners;
   }

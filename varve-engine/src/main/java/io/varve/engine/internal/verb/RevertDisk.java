@@ -11,12 +11,12 @@ import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Served;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Layers;
@@ -237,7 +237,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   private static void keep(Path file, UUID old, Reverted it) throws IOException {
-    Served.by(
+    CloseQuietly.by(
         LayerFiles.openFrozen(file, old),
         layer -> {
           VarveIdentity own = LayerFiles.requireLayer(layer, old);

@@ -19,7 +19,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -73,11 +73,15 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   private static final Duration LONGEST_STOP = Duration.ofSeconds(30);
 
   private final RevertDisk atRest;
-  private final Runners runners;
+  private final VmConnector runners;
   private final RestartLater later;
 
   public RevertLive(
-      Context context, Journal journal, RevertDisk atRest, Runners runners, RestartLater later) {
+      Context context,
+      Journal journal,
+      RevertDisk atRest,
+      VmConnector runners,
+      RestartLater later) {
     super("revert-live", Reverted.class, context, journal);
     this.atRest = atRest;
     this.runners = runners;

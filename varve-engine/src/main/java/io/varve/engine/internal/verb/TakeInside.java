@@ -17,7 +17,7 @@ import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
@@ -55,9 +55,9 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
       @Nullable String remark,
       @Nullable UUID state) {}
 
-  private final Runners runners;
+  private final VmConnector runners;
 
-  public TakeInside(Context context, Journal journal, Runners runners) {
+  public TakeInside(Context context, Journal journal, VmConnector runners) {
     super("snapshot-inside", Taken.class, context, journal);
     this.runners = runners;
   }

@@ -17,7 +17,7 @@ import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.Runner;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.SwitchOrder;
@@ -89,9 +89,10 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   private static final int TABLES = 8;
 
   private final TakeSnapshot atRest;
-  private final Runners runners;
+  private final VmConnector runners;
 
-  public TakeLiveSnapshot(Context context, Journal journal, TakeSnapshot atRest, Runners runners) {
+  public TakeLiveSnapshot(
+      Context context, Journal journal, TakeSnapshot atRest, VmConnector runners) {
     super("snapshot-live", Taken.class, context, journal);
     this.atRest = atRest;
     this.runners = runners;

@@ -10,12 +10,12 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.pool.Served;
 import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -101,11 +101,11 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
       String name,
       boolean automatic,
       PendingRemark remark,
-      Served.Work<Ready, T> taking)
+      CloseQuietly.Work<Ready, T> taking)
       throws IOException {
     PoolSite site = found.site();
     LayerRow active = Layers.active(context, found.disk());
-    return Served.by(
+    return CloseQuietly.by(
         LayerFiles.openActive(site.file(active), active.id()),
         layer -> {
           Standing standing = Standing.of(context, site, active);

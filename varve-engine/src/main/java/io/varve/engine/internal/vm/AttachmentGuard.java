@@ -5,8 +5,8 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.attach.AttachmentErrors;
 import io.varve.engine.internal.attach.AttachmentRows;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
@@ -74,7 +74,7 @@ public final class AttachmentGuard {
     }
     requireThisHost(disk);
     writers.statuses(disk.site().row().id());
-    Call.expireReads();
+    EngineCall.expireReads();
     return rows.live(disk);
   }
 }

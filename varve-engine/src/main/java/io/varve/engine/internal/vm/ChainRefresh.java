@@ -19,10 +19,10 @@ public final class ChainRefresh {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
   private final Context context;
-  private final Runners runners;
+  private final VmConnector runners;
   private final Definitions definitions;
 
-  public ChainRefresh(Context context, Runners runners, Definitions definitions) {
+  public ChainRefresh(Context context, VmConnector runners, Definitions definitions) {
     this.context = context;
     this.runners = runners;
     this.definitions = definitions;
@@ -66,7 +66,7 @@ public final class ChainRefresh {
       return;
     }
     try (Runner runner = runners.of(file)) {
-      VmDisk open = runner == null ? null : Runners.disk(runner, file).orElse(null);
+      VmDisk open = runner == null ? null : VmConnector.disk(runner, file).orElse(null);
       if (runner != null && open != null) {
         runner.vm().lookAgain(open, baseOf(active));
       }

@@ -39,10 +39,10 @@ import java.util.function.Predicate;
 /// is open for writing: its VM is running then.
 public final class Definitions {
   private final Context context;
-  private final Runners runners;
+  private final VmConnector runners;
   private final OwnFiles files;
 
-  public Definitions(Context context, Runners runners) {
+  public Definitions(Context context, VmConnector runners) {
     this.context = context;
     this.runners = runners;
     this.files = new OwnFiles(context);

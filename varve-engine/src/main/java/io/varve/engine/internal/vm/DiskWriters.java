@@ -4,8 +4,8 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.attach.AttachmentRows;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ServerEndpoint;
@@ -155,13 +155,13 @@ public final class DiskWriters {
     List<ServingWriter.Status> statuses = new ArrayList<>();
     for (String server : servers) {
       try {
-        if (Call.silent(server) == null) {
+        if (EngineCall.silent(server) == null) {
           statuses.add(connect(server).status());
         }
       } catch (VmGoneException _) {
         // It has nothing open.
       } catch (VmException e) {
-        Call.isSilent(server, e);
+        EngineCall.isSilent(server, e);
       }
     }
     return statuses;

@@ -49,7 +49,7 @@ final class VmLocator {
     String id = entry.id();
     if (id != null) {
       try {
-        return connect(entry, Runners.addressBeside(entry.guestAddress(), id));
+        return connect(entry, VmConnector.addressBeside(entry.guestAddress(), id));
       } catch (VmGoneException _) {
         // It may have been defined again under the same name.
       }
@@ -101,8 +101,8 @@ final class VmLocator {
   /// True if a record has this identity in the hypervisor of this address.
   static boolean isAt(VmRegistry.Entry entry, String address, VmIdentity identity) {
     return identity.id().equals(entry.id())
-        && Runners.addressBeside(entry.guestAddress(), identity.id())
-            .equals(Runners.addressBeside(address, identity.id()));
+        && VmConnector.addressBeside(entry.guestAddress(), identity.id())
+            .equals(VmConnector.addressBeside(address, identity.id()));
   }
 
   private boolean hasRecordedDisk(VmRegistry.Entry entry, RunningVm vm) throws IOException {
@@ -122,7 +122,7 @@ final class VmLocator {
     List<String> found = new ArrayList<>();
     if (!entry.recordedDisks().isEmpty()) {
       for (String id : VmLinks.ids(entry.guestAddress())) {
-        String address = Runners.addressBeside(entry.guestAddress(), id);
+        String address = VmConnector.addressBeside(entry.guestAddress(), id);
         if (match(entry, address) == Match.SAME_DISKS) {
           found.add(address);
         }
@@ -139,14 +139,14 @@ final class VmLocator {
   }
 
   private static Runner connect(VmRegistry.Entry entry, String address) throws VmException {
-    return Runners.connect(new VmRegistry.Entry(entry.name(), address));
+    return VmConnector.connect(new VmRegistry.Entry(entry.name(), address));
   }
 
   private void record(VmRegistry.Entry entry, @Nullable VmIdentity identity) throws IOException {
     if (identity == null) {
       return;
     }
-    String address = Runners.addressBeside(entry.guestAddress(), identity.name());
+    String address = VmConnector.addressBeside(entry.guestAddress(), identity.name());
     if (!identity.id().equals(entry.id()) || !address.equals(entry.guestAddress())) {
       registry.identify(entry.name(), identity.id(), address);
     }

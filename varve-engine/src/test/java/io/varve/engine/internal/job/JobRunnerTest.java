@@ -12,7 +12,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.Parts;
+import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
@@ -89,7 +89,7 @@ final class JobRunnerTest {
     varve = Varve.open(config);
     pool = varve.pools().create(PoolSpec.virtual("p", root.resolve("pool"))).id();
     context = MetadataLogs.context(config);
-    Parts parts = Parts.of(context);
+    EngineComponents parts = EngineComponents.of(context);
     runner = parts.jobs();
     runner.register(fake(run -> work.run(run)));
     jobs = new JobsImpl(parts);

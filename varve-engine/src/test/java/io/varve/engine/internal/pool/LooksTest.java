@@ -14,14 +14,16 @@ class LooksTest {
   @Test
   void looksAgainWhereASnapshotIsGone() throws IOException {
     AtomicInteger looks = new AtomicInteger();
-    assertThat(Looks.steady(() -> looks.incrementAndGet() < 3 ? List.of().getFirst() : "found"))
+    assertThat(
+            ConcurrentReadRetry.steady(
+                () -> looks.incrementAndGet() < 3 ? List.of().getFirst() : "found"))
         .isEqualTo("found");
     assertThat(looks).hasValue(3);
   }
 
   @Test
   void tellsOfAnImageThatNeverRests() {
-    assertThatThrownBy(() -> Looks.steady(() -> List.of().getFirst()))
+    assertThatThrownBy(() -> ConcurrentReadRetry.steady(() -> List.of().getFirst()))
         .isInstanceOf(BusyException.class);
   }
 }

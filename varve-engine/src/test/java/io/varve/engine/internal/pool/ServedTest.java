@@ -20,7 +20,7 @@ class ServedTest {
 
   @Test
   void whatWasDoneIsDoneAlthoughTheCloseFails() throws IOException {
-    assertThat(Served.<Closeable, String>by(failing, _ -> "done")).isEqualTo("done");
+    assertThat(CloseQuietly.<Closeable, String>by(failing, _ -> "done")).isEqualTo("done");
     assertThat(closed).hasValue(1);
   }
 
@@ -28,7 +28,7 @@ class ServedTest {
   void theFailureOfTheWorkIsTold() {
     assertThatIOException()
         .isThrownBy(() ->
-            Served.<Closeable, String>by(
+            CloseQuietly.<Closeable, String>by(
                 failing,
                 _ -> {
                   throw new IOException("work");

@@ -19,19 +19,20 @@ import org.jspecify.annotations.Nullable;
 /// @param folder in the store
 /// @param free bytes
 /// @param kept of them for VMs
-public record Room(Path folder, long free, long kept) {
+public record FreeSpaceGuard(Path folder, long free, long kept) {
   private static final long MIB = 1 << 20;
   private static final long MOST_BETWEEN_LOOKS = 64 * MIB;
 
   /// What a new disk, snapshot or clone finds free: this, or a quarter of a small store.
   private static final long FOR_A_LAYER = 16 * MIB;
 
-  public static Room in(Context context, Path folder) {
+  public static FreeSpaceGuard in(Context context, Path folder) {
     long total = folder.toFile().getTotalSpace();
     // Some file systems do not tell.
     return total == 0
-        ? new Room(folder, Long.MAX_VALUE, 0)
-        : new Room(folder, folder.toFile().getUsableSpace(), reserve(context, folder).of(total));
+        ? new FreeSpaceGuard(folder, Long.MAX_VALUE, 0)
+        : new FreeSpaceGuard(
+            folder, folder.toFile().getUsableSpace(), reserve(context, folder).of(total));
   }
 
   /// Refuses a new disk, snapshot or clone on a store that is all but full. It is small itself. But
@@ -45,7 +46,7 @@ public record Room(Path folder, long free, long kept) {
     long needed = Math.min(FOR_A_LAYER, total / 4);
     long free = folder.toFile().getUsableSpace();
     if (free < needed) {
-      Room room = new Room(folder, free, 0);
+      FreeSpaceGuard room = new FreeSpaceGuard(folder, free, 0);
       throw new StoreException(
           ProblemCode.NO_SPACE,
           room.lack("a new layer", needed),
@@ -115,7 +116,7 @@ public record Room(Path folder, long free, long kept) {
     return (done, total) -> {
       progress.advance(done, total);
       if (done >= next[0]) {
-        Room now = in(context, folder);
+        FreeSpaceGuard now = in(context, folder);
         if (now.free < now.kept) {
           now.require("the rest of the copy", now.free + 1);
         }

@@ -3,8 +3,8 @@ package io.varve.engine.internal.job;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.pool.Call;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -30,7 +30,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /// How a verb begins: find the disk, lock its family, deal with what dead writers left.
-public final class Verbs {
+public final class OperationRunner {
   private static final Duration STEP = Duration.ofMillis(20);
 
   private final Context context;
@@ -42,7 +42,7 @@ public final class Verbs {
   private final AttachmentGuard attached;
 
   /// @param definitions told when a disk writes to another layer than before
-  public Verbs(
+  public OperationRunner(
       Context context,
       Journal journal,
       Resolver resolver,
@@ -77,7 +77,7 @@ public final class Verbs {
         Resolver.Found found = resolver.disk(address);
         PoolSite site = found.site();
         site.requirePresent();
-        context.rows().requireMigrated(site);
+        context.rows().requireWritable(site);
         UUID family = found.disk().family();
         Optional<T> done =
             withRoom(
@@ -99,7 +99,7 @@ public final class Verbs {
   }
 
   private static <T> T asOneLook(Problems.Body<T> body) {
-    return Problems.guard(() -> Call.asOneLook(body));
+    return Problems.guard(() -> EngineCall.asOneLook(body));
   }
 
   /// As [#onDisk], for a verb after which a guest could not go on with the disk. A VM may have it
@@ -162,7 +162,7 @@ public final class Verbs {
     for (DiskAddress address : addresses) {
       disks.add(resolver.disk(address));
       disks.getLast().site().requirePresent();
-      context.rows().requireMigrated(disks.getLast().site());
+      context.rows().requireWritable(disks.getLast().site());
     }
     return disks;
   }
@@ -290,7 +290,7 @@ public final class Verbs {
   /// Runs the making of something new in a pool, under the lock of a new family.
   public <T> T inPool(PoolSite site, UUID family, InFamily<T> making) throws IOException {
     site.requirePresent();
-    context.rows().requireMigrated(site);
+    context.rows().requireWritable(site);
     Layers.requireAny(context, site);
     journal.recoverUnborn(site);
     try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {

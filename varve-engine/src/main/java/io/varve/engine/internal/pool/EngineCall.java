@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A VM whose monitor hangs costs seconds each time that it is asked, and a verb that was cut short
 /// on two disks asks more than once for each.
-public final class Call {
-  private static final ScopedValue<Call> NOW = ScopedValue.newInstance();
+public final class EngineCall {
+  private static final ScopedValue<EngineCall> NOW = ScopedValue.newInstance();
 
   /// What is going on in [#asOneLook].
   ///
@@ -38,7 +38,7 @@ public final class Call {
 
   private final AtomicReference<@Nullable VarveException> lostLock;
 
-  private Call(
+  private EngineCall(
       @Nullable Set<Object> named,
       Map<String, VmException> silent,
       Map<Object, VarveException> unfinished,
@@ -49,10 +49,10 @@ public final class Call {
     this.unfinished = unfinished;
   }
 
-  private static Call now() {
+  private static EngineCall now() {
     return NOW.isBound()
         ? NOW.get()
-        : new Call(
+        : new EngineCall(
             null, new ConcurrentHashMap<>(), new ConcurrentHashMap<>(), new AtomicReference<>());
   }
 
@@ -78,8 +78,9 @@ public final class Call {
   ///
   /// @param subjects the ids of the disks, and the names of the VMs, that the caller means
   public static <T> T naming(Set<Object> subjects, Problems.Body<T> body) throws IOException {
-    Call outer = now();
-    Call inner = new Call(Set.copyOf(subjects), outer.silent, outer.unfinished, outer.lostLock);
+    EngineCall outer = now();
+    EngineCall inner =
+        new EngineCall(Set.copyOf(subjects), outer.silent, outer.unfinished, outer.lostLock);
     return ScopedValue.where(NOW, inner).call(body::run);
   }
 

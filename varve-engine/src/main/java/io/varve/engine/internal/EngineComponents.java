@@ -3,7 +3,7 @@ package io.varve.engine.internal;
 
 import io.varve.engine.internal.adopt.AdoptDisks;
 import io.varve.engine.internal.job.JobRunner;
-import io.varve.engine.internal.job.Verbs;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.JournaledOperation;
 import io.varve.engine.internal.lifecycle.PendingRemark;
@@ -59,16 +59,16 @@ import io.varve.engine.internal.verb.WithdrawDisk;
 import io.varve.engine.internal.vm.ChainRefresh;
 import io.varve.engine.internal.vm.Definitions;
 import io.varve.engine.internal.vm.DiskWriters;
-import io.varve.engine.internal.vm.Runners;
+import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
 import java.util.List;
 
 /// The engine's parts, put together once.
-public record Parts(
+public record EngineComponents(
     Context context,
     Journal journal,
     Resolver resolver,
-    Verbs verbs,
+    OperationRunner verbs,
     OpenSessions sessions,
     Sources sources,
     LayerSpaces spaces,
@@ -76,7 +76,7 @@ public record Parts(
     TreeViews trees,
     SnapshotViews snapshotViews,
     TakeSnapshot takeSnapshot,
-    Runners runners,
+    VmConnector runners,
     Definitions definitions,
     TakeLiveSnapshot takeLive,
     RevertDisk revert,
@@ -109,7 +109,7 @@ public record Parts(
     StayingLayers staying,
     JobRunner jobs) {
 
-  public static Parts of(Context context) {
+  public static EngineComponents of(Context context) {
     return of(
         context,
         new OpenSessions(context),
@@ -118,20 +118,21 @@ public record Parts(
   }
 
   /// The same engine for another context: it shares the open chains and the caches.
-  public Parts with(Context other) {
+  public EngineComponents with(Context other) {
     return of(other, sessions, spaces, runners.writers().with(other));
   }
 
-  private static Parts of(
+  private static EngineComponents of(
       Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
-    Runners runners = new Runners(new VmRegistry(context), new OwnFiles(context), writers);
+    VmConnector runners = new VmConnector(new VmRegistry(context), new OwnFiles(context), writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, runners);
     JobRunner jobs =
         new JobRunner(
             context, journal, new ChainRefresh(context, runners, definitions), runners.writers());
-    Verbs verbs = new Verbs(context, journal, resolver, jobs, definitions, runners.writers());
+    OperationRunner verbs =
+        new OperationRunner(context, journal, resolver, jobs, definitions, runners.writers());
     Sources sources = new Sources(context, sessions);
     DiskViews diskViews = new DiskViews(context, spaces);
     MergeQueue queue = new MergeQueue(context);
@@ -145,8 +146,8 @@ public record Parts(
     RevertDisk revert = new RevertDisk(context, journal);
     RevertInside revertInside = new RevertInside(context, journal);
     RestartLater later = new RestartLater(context, journal, runners);
-    Parts parts =
-        new Parts(
+    EngineComponents parts =
+        new EngineComponents(
             context,
             journal,
             resolver,

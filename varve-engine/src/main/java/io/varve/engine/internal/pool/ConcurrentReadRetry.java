@@ -8,10 +8,10 @@ import java.util.NoSuchElementException;
 
 /// Looks at images that another program may change meanwhile, such as another home that has the
 /// same image on external storage.
-public final class Looks {
+public final class ConcurrentReadRetry {
   private static final int MOST = 20;
 
-  private Looks() {}
+  private ConcurrentReadRetry() {}
 
   /// Looks once more where a snapshot that was found a moment before is gone.
   ///

@@ -6,8 +6,8 @@ import java.io.IOException;
 
 /// Work on an open file that is durable when it ends. A close that fails then undoes nothing, so
 /// that it is no failure of the work.
-public final class Served {
-  private Served() {}
+public final class CloseQuietly {
+  private CloseQuietly() {}
 
   /// @param <C> what is open
   /// @param <T> what comes of the work

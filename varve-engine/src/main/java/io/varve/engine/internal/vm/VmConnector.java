@@ -5,7 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.pool.Call;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.RunningVm;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /// by another path.
 ///
 /// **Threads.** Any.
-public final class Runners {
+public final class VmConnector {
   private static final Duration LONGEST_OPENING = Duration.ofSeconds(5);
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
 
@@ -39,7 +39,7 @@ public final class Runners {
   private final VmLocator locator;
   private final DiskWriters writers;
 
-  public Runners(VmRegistry registry, OwnFiles files, DiskWriters writers) {
+  public VmConnector(VmRegistry registry, OwnFiles files, DiskWriters writers) {
     this.writers = writers;
     this.registry = registry;
     this.files = files;
@@ -134,7 +134,7 @@ public final class Runners {
   /// A VM that did not answer is not asked again in the same call.
   private static Runner connect(VmRegistry.Entry entry, Connector connector) throws VmException {
     entry.requireIntact();
-    VmException silent = Call.silent(entry.address());
+    VmException silent = EngineCall.silent(entry.address());
     if (silent != null) {
       throw new VmException(String.valueOf(silent.getMessage()), silent.cure(), silent);
     }
@@ -144,7 +144,7 @@ public final class Runners {
       // A server is not a registered VM.
       throw entry.name().equals(entry.address()) ? e : e.known(entry.name());
     } catch (VmException e) {
-      Call.isSilent(entry.address(), e);
+      EngineCall.isSilent(entry.address(), e);
       throw e;
     }
   }
