@@ -31,6 +31,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -197,7 +198,7 @@ class StaleWriterTest {
         while (works
             && thread != Thread.currentThread()
             && thread.getState() == Thread.State.RUNNABLE) {
-          Thread.yield();
+          LockSupport.parkNanos(100_000);
         }
       }
     }
@@ -300,7 +301,8 @@ class StaleWriterTest {
 
     private ByteBuffer write(String disk, ByteBuffer before, int block) {
       bed.write(disk, (long) block * BLOCK, 0x50, BLOCK);
-      byte[] after = before.array().clone();
+      byte[] after = new byte[before.remaining()];
+      before.get(0, after);
       Arrays.fill(after, block * BLOCK, (block + 1) * BLOCK, (byte) 0x50);
       return ByteBuffer.wrap(after);
     }
