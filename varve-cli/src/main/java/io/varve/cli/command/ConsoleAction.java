@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
       "",
       "If 'varve serve' is running, that server shows the console and this command returns.",
       "Otherwise this command is the server until you stop it. From another machine, forward the",
-      "port with ssh, or use 'varve serve --https' and log in with a token.",
+      "port with ssh, or start the server with --https and log in with a token.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

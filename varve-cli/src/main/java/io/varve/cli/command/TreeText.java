@@ -220,7 +220,11 @@ final class TreeText {
             Column.right("FREED IF DELETED"));
     for (SnapshotNode node : tree.nodes()) {
       SnapshotNode parent = node.parent() == null ? null : byId.get(node.parent());
-      Account account = node.account();
+      // Scripts expect numbers. A deleted snapshot references nothing, and cannot be deleted again.
+      Account account =
+          node.role() == TreeRole.DELETED
+              ? new Account(0, 0, 0, 0, null, 0, 0, 0L)
+              : node.account();
       table.row(
           node.disk(),
           node.name() == null ? "-" : node.name(),

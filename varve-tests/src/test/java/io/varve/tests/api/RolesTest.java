@@ -42,7 +42,7 @@ class RolesTest extends ApiTest {
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
           removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile
-          unregisterDisk
+          unregisterDisk openConsole
           """);
   private static final Set<String> OPERATOR =
       words(
@@ -280,7 +280,11 @@ class RolesTest extends ApiTest {
     Http operator = bed.https(bed.token("op", "operator"));
     String file = Files.writeString(folder.resolve("file"), "x").toString();
     operator.post("/pools/p/disks/a/write", Map.of("offset", 0, "from", file)).expect(403);
-    operator.post("/copies", Map.of("what", "p/a", "to", "ssh://" + bed.server.url().getAuthority() + "/p")).expect(403);
+    operator
+        .post(
+            "/copies",
+            Map.of("what", "p/a", "to", "ssh://" + bed.server.url().getAuthority() + "/p"))
+        .expect(403);
     operator.async().post("/exports", Map.of("disk", "p/a", "vm", "web")).expect(403);
   }
 }

@@ -32,6 +32,7 @@ class LauncherCompilersTest {
           "check",
           "clone flatten",
           "clone full",
+          "console",
           "copy receive",
           "copy send",
           "disk adopt",

@@ -138,7 +138,8 @@ final class FollowedSources {
                     file.toString(),
                     "an unknown destination",
                     List.of(),
-                    "this file is damaged; delete it, and repeat its varve disk send --follow"));
+                    "this file is damaged; delete it, and run: varve disk send SOURCE DEST"
+                        + " --follow"));
     for (FollowFiles.Follow follow : files.all(damaged)) {
       all.add(view(subject(follow), follow.destination()));
     }

@@ -130,8 +130,8 @@ public final class DiskWriters {
       return own;
     }
     return Link.FOUND
-        .orElseThrow(() ->
-            new VmException("this program cannot reach varve serve", "Use the varve command."))
+        .orElseThrow(
+            () -> new VmException("this program cannot reach varve serve", "Use the command line."))
         .at(ServerAddress.socket(address));
   }
 

@@ -435,7 +435,7 @@ public final class VmCatalog {
           ProblemCode.VM_REFUSED,
           "the record of VM '%s' in pool '%s' is missing or outdated, so its disks are not known"
               .formatted(name, incomplete.getFirst().name()),
-          "Run varve upkeep in the home that last changed the VM. Or start the VM and repeat the"
+          "Run 'varve upkeep' in the home that last changed the VM. Or start the VM and repeat the"
               + " command, so that Varve can query its disks.");
     }
   }
