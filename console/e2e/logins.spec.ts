@@ -57,10 +57,10 @@ test("a login URL works once, and its cookie only for the console's own page", a
     await client.get("/api/v1/disks", { headers: { "Sec-Fetch-Site": "same-site" } }),
     await client.get("/api/v1/disks", { headers: { Host: "rebound.test" } }),
     await client.get("/", { headers: { Host: "rebound.test" } }),
-    await client.post("/api/v1/console-logins", { headers: CSRF }),
   ];
   expect(refused.map((response) => response.status())).toEqual(refused.map(() => 403));
   expect((await client.put(hold, { headers: CSRF })).status()).toBe(200);
+  expect((await client.post("/api/v1/console-logins", { headers: CSRF })).ok()).toBe(false);
 
   const file = await client.get(
     "/api/v1/pools/main/disks/debian/snapshots/12.9/files/content?path=/mail/today.txt",

@@ -70,8 +70,8 @@ public final class ConsoleService implements Closeable {
     if (context.caller().channel() != Channel.SOCKET) {
       throw new ApiException(
           Problem.of(
-              403,
-              "forbidden",
+              422,
+              "not-allowed-here",
               "only the Unix socket issues login URLs",
               "Run 'varve console' on the server."));
     }
