@@ -12,6 +12,7 @@ import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.DiskHost;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
@@ -177,6 +178,12 @@ class LegacyWritesTest {
     migrate(StepHook.NONE);
     assertThat(bed.read("a", MIB)).isEqualTo(9);
     assertThat(beside(".copied")).doesNotExist();
+  }
+
+  @Test
+  void aNewServerThatStopsBeforeTheMigrationKeepsTheWrites() throws IOException {
+    DiskHost.of(bed.varve).announce(null);
+    assertReplayed();
   }
 
   @Test

@@ -79,12 +79,27 @@ public final class DiskWriters {
     }
   }
 
-  /// @param address null deletes the file
+  /// @param address null deletes the file, unless a migration still needs it
   public void announce(@Nullable String address) throws IOException {
-    if (address == null) {
-      AtomicFile.of(addressFile()).delete();
-    } else {
+    if (address != null) {
       AtomicFile.of(addressFile()).write(address + "\n");
+    } else if (!hasUnmigratedFiles()) {
+      AtomicFile.of(addressFile()).delete();
+    }
+  }
+
+  /// A server of pool format 2 kept its clients and unflushed writes in files beside its socket.
+  /// The migration of a pool, which may be offline or blocked now, finds them by the address.
+  private boolean hasUnmigratedFiles() throws IOException {
+    String server = homeServer();
+    if (server == null) {
+      return false;
+    }
+    Path folder = ServerAddress.socket(server).resolveSibling(".");
+    try (var files = Files.newDirectoryStream(folder, "{*.about,lost-disks}")) {
+      return files.iterator().hasNext();
+    } catch (NoSuchFileException _) {
+      return false;
     }
   }
 
