@@ -2,6 +2,7 @@
 package io.varve.ops.export;
 
 import io.varve.api.ApiException;
+import io.varve.api.Permission;
 import io.varve.api.export.AttachDisk;
 import io.varve.api.export.AttachedDisk;
 import io.varve.api.export.DetachDisk;
@@ -18,6 +19,7 @@ import io.varve.engine.serve.ExportControl;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.dispatch.Authorization;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +40,7 @@ public final class ExportHandlers {
         });
     Handler<DetachDisk, DetachedDisk> detach =
         (request, context) ->
-            new Detach(context, word(request.pool(), request.disk()), request.force())
+            new Detach(context, permitted(request, context), request.force())
                 .run(request.vm(), request.live());
     handlers.add(ExportOperations.DETACH, detach);
     handlers.add(ExportOperations.DETACH_FROM_VM, detach);
@@ -50,6 +52,24 @@ public final class ExportHandlers {
 
   private static String word(@Nullable String pool, String disk) {
     return pool == null ? disk : pool + "/" + disk;
+  }
+
+  /// The server resolves a word in all pools, so it is confined to the caller's pools here.
+  private static String permitted(DetachDisk request, OperationContext context) {
+    String word = word(request.pool(), request.disk());
+    if (!context.caller().isLimitedToPools()) {
+      return word;
+    }
+    if (ExportConfig.isPattern(word)) {
+      Authorization.require(context.caller(), Permission.ADMINISTER, "a pattern");
+    }
+    DiskAddress address = DiskAddress.parse(word);
+    String pool = address.pool();
+    if (pool == null) {
+      return DiskHost.of(context.varve()).find(address).address().toString();
+    }
+    Authorization.requirePool(context.caller(), pool);
+    return word;
   }
 
   private static List<DiskExport> list(OperationContext context) {

@@ -66,7 +66,11 @@ public final class ExportManager implements ExportControl {
     for (String word : config.words()) {
       if (word.indexOf('@') >= 0) {
         DiskAddress address = DiskAddress.parse(word);
-        exports.add(export(address, varve.disks().show(address.diskOnly()).size(), List.of()));
+        try {
+          exports.add(export(address, varve.disks().show(address.diskOnly()).size(), List.of()));
+        } catch (NotFoundException _) {
+          // Like the entry of a disk, it exports nothing while no disk has that name.
+        }
       }
     }
     return exports;

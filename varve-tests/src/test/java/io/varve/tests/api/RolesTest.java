@@ -276,6 +276,41 @@ class RolesTest extends ApiTest {
   }
 
   @Test
+  void aTokenDetachesOnlyInItsPools() throws IOException {
+    bed.pool("q", "zebra");
+    for (String word : List.of("p/a", "q/zebra", "q")) {
+      bed.server.exports().add(word);
+    }
+    Http outsider = bed.https(bed.token("outsider", "operator", "--pool", "p"));
+    outsider.send("DELETE", "/api/v1/exports/-/zebra?force=true", null).expect(404);
+    outsider.send("DELETE", "/api/v1/exports/-/q%2Fzebra", null).expect(403);
+    outsider.send("DELETE", "/api/v1/exports/-/q", null).expect(404);
+    outsider.send("DELETE", "/api/v1/exports/p/x*", null).expect(403);
+    outsider.send("DELETE", "/api/v1/exports/-/a", null).expect(200);
+    assertThat(bed.home.resolve("served")).hasContent("q/zebra\nq");
+  }
+
+  @Test
+  void aTokenCannotEndTheReplicationOfAnotherPool() throws IOException {
+    bed.pool("q", "zebra");
+    bed.varve.copies().follow("q/zebra", "p", true);
+    Http outsider = bed.https(bed.token("outsider", "operator", "--pool", "p"));
+    outsider.send("DELETE", "/api/v1/copies?what=q/zebra&to=p", null).expect(422);
+    assertThat(bed.varve.copies().followed()).hasSize(1);
+  }
+
+  @Test
+  void theExportedSnapshotOfARenamedDiskIsNotListedAndNotNamed() throws IOException {
+    bed.pool("q", "zebra");
+    bed.local.ok("snapshot", "create", "q/zebra@s");
+    bed.server.exports().add("q/zebra@s");
+    bed.server.exports().add("p/a");
+    bed.local.ok("disk", "rename", "q/zebra", "horse");
+    Http outsider = bed.https(bed.token("outsider", "viewer", "--pool", "p"));
+    assertThat(outsider.get("/exports").expect(200).body()).contains("p/a").doesNotContain("zebra");
+  }
+
+  @Test
   void anOperatorCannotNameHostPathsOrSshTargets() throws IOException {
     Http operator = bed.https(bed.token("op", "operator"));
     String file = Files.writeString(folder.resolve("file"), "x").toString();

@@ -88,7 +88,9 @@ final class FollowedSources {
     try {
       return remove(to, name(schedules.subject(what))::equals);
     } catch (NotFoundException e) {
-      if (remove(to, name -> name.equals(what) || name.endsWith(":" + what))) {
+      // In a restricted view, the source may exist in a hidden pool.
+      if (!context.rows().isRestricted()
+          && remove(to, name -> name.equals(what) || name.endsWith(":" + what))) {
         return true;
       }
       throw e;
