@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -137,6 +138,7 @@ final class SoakHost implements Closeable {
   void cutPower() throws IOException {
     run("xfs_io", "-x", "-c", "shutdown", xfs.root().toString());
     homes.forEach(Varve::close);
+    assertThat(openFiles()).as("files that closed engines still have open").isEmpty();
     xfs.close();
     run("mount", "-o", "loop", folder.resolve("xfs.img").toString(), xfs.root().toString());
     deleteLogs();
@@ -146,6 +148,21 @@ final class SoakHost implements Closeable {
       }
     }
     openHomes();
+  }
+
+  /// The files on the pool's file system that this process has open.
+  private List<Path> openFiles() throws IOException {
+    List<Path> open = new ArrayList<>();
+    try (var descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
+      for (Path descriptor : descriptors) {
+        try {
+          open.add(Files.readSymbolicLink(descriptor));
+        } catch (NoSuchFileException _) {
+          // Another thread has just closed it.
+        }
+      }
+    }
+    return open.stream().filter(file -> file.startsWith(xfs.root())).toList();
   }
 
   /// The kernel keeps its boot id, so the one in the header changes instead.
