@@ -75,7 +75,10 @@ export function AuditLog() {
                     <time dateTime={record.time}>{timestamp(record.time)}</time>
                   </Table.Td>
                   <Table.Td>
-                    {sentence(record.operation).replace(/\bvm\b/i, "VM")}{" "}
+                    {sentence(record.operation === "keepUp" ? "upkeep" : record.operation).replace(
+                      /\bvm\b/i,
+                      "VM",
+                    )}{" "}
                     <span className="name">{record.subject}</span>
                     <div className="muted small narrow-only">
                       {timestamp(record.time)}, {record.actor}
@@ -85,7 +88,10 @@ export function AuditLog() {
                     )}
                   </Table.Td>
                   <Table.Td className="wide-only">
-                    {record.actor} <span className="muted small">{record.channel}</span>
+                    {record.actor}{" "}
+                    {record.channel !== "schedule" && (
+                      <span className="muted small">via {record.channel}</span>
+                    )}
                   </Table.Td>
                   <Table.Td w={110}>
                     <Tag tone={TONES[record.outcome]}>{record.outcome}</Tag>

@@ -146,7 +146,7 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
           )}
         </Group>
         <Breadcrumbs separatorMargin={6} style={{ flexWrap: "wrap" }}>
-          {["Root", ...folders].map((name, depth) => (
+          {["All files", ...folders].map((name, depth) => (
             <UnstyledButton
               key={pathOf(folders.slice(0, depth))}
               className="name"
@@ -173,14 +173,18 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
               <Empty title="This folder is empty" />
             ) : (
               <DataTable label="Files" head={head}>
-                {files.map((entry) => (
-                  <Entry
-                    key={entry.name}
-                    entry={entry}
-                    href={downloadUrl(disk, snapshot, volume, pathOf([...folders, entry.name]))}
-                    onOpen={() => open([...folders, entry.name])}
-                  />
-                ))}
+                {files
+                  .toSorted(
+                    (a, b) => Number(b.folder) - Number(a.folder) || a.name.localeCompare(b.name),
+                  )
+                  .map((entry) => (
+                    <Entry
+                      key={entry.name}
+                      entry={entry}
+                      href={downloadUrl(disk, snapshot, volume, pathOf([...folders, entry.name]))}
+                      onOpen={() => open([...folders, entry.name])}
+                    />
+                  ))}
               </DataTable>
             )}
             {total > PAGE && (

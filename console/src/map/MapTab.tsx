@@ -8,7 +8,7 @@ import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
 import { count, size } from "../format/units";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
-import type { Subject } from "../subject/subject";
+import { isRunning, type Subject } from "../subject/subject";
 import { CommandLine } from "../ui/CommandLine";
 import { Bytes, Card } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -103,8 +103,8 @@ export function MapTab({ subject }: { subject: Subject }) {
     </>
   );
   return (
-    <div className="with-panel">
-      <Stack gap={20}>
+    <>
+      <div className="with-panel">
         <Card title="Which layer holds each range" actions={zoom}>
           <Stack className="padded">
             <Group align="flex-end">
@@ -163,7 +163,7 @@ export function MapTab({ subject }: { subject: Subject }) {
                     {layers.map((layer) => (
                       <Fragment key={layer.id}>
                         <span className="label" title={layerName(layer, disk)}>
-                          {layerName(layer, disk)}
+                          <bdi>{layerName(layer, disk)}</bdi>
                         </span>
                         <Band
                           label={`Ranges in ${layerName(layer, disk)}`}
@@ -235,22 +235,25 @@ export function MapTab({ subject }: { subject: Subject }) {
               text={
                 changes.data
                   ? command("snapshot diff", `${disk}@${since}`, source)
-                  : command("where", source)
+                  : command(
+                      "where",
+                      isRunning(subject) && !snapshot && names[0] ? `${disk}@${names[0]}` : source,
+                    )
               }
             />
           </Stack>
         </Card>
-        <IoCost disk={disk} />
-      </Stack>
-      {shown && !map.error && (
-        <BlockDetails
-          disk={disk}
-          snapshot={snapshot}
-          newest={shown.layers.find((layer) => layer.role === "snapshot")?.name}
-          start={at}
-          length={Math.min(shown.bucketBytes, shown.size - at)}
-        />
-      )}
-    </div>
+        {shown && !map.error && (
+          <BlockDetails
+            disk={disk}
+            snapshot={snapshot}
+            newest={shown.layers.find((layer) => layer.role === "snapshot")?.name}
+            start={at}
+            length={Math.min(shown.bucketBytes, shown.size - at)}
+          />
+        )}
+      </div>
+      <IoCost disk={disk} />
+    </>
   );
 }

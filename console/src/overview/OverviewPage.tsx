@@ -21,7 +21,7 @@ function protection(rows: Schemas["OverviewRow"][]): string {
     (row) => row.newestSnapshot && row.newestSnapshot.ageSeconds < DAY_SECONDS,
   );
   const replicated = rows.filter((row) => row.newestReplica);
-  return `Of ${count(rows.length, "VM or disk", "VMs and disks")}: ${recent.length} with a snapshot from the last 24 hours, ${replicated.length} with a replica.`;
+  return `Of ${count(rows.length, "VM or disk", "VMs and disks")}: ${recent.length} with a snapshot from the last 24 hours, ${replicated.length} fully replicated.`;
 }
 
 export function OverviewPage() {
@@ -53,6 +53,7 @@ export function OverviewPage() {
           <>
             <Warnings of={overview.warnings} />
             {rows.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
+            {overview.attention.length > 0 && <Attention items={overview.attention} />}
             {overview.pools.length > 0 && (
               <div className="cards">
                 {overview.pools.map((pool) => (
@@ -60,7 +61,6 @@ export function OverviewPage() {
                 ))}
               </div>
             )}
-            {overview.attention.length > 0 && <Attention items={overview.attention} />}
             {rows.length > 0 && <SubjectTable rows={rows} />}
             <DeletedDisks />
           </>

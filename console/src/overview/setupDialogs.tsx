@@ -7,9 +7,11 @@ import { command } from "../format/command";
 import { ActionDialog } from "../ui/dialogs";
 import { useFlag, useText } from "../ui/state";
 
-/** The chosen pool, by default the first, and the field that chooses it. */
+/** The chosen pool, by default the one with the most disks, and the field that chooses it. */
 function usePoolChoice() {
-  const names = useQuery(poolsQuery).data?.map((pool) => pool.name) ?? [];
+  const names = (useQuery(poolsQuery).data ?? [])
+    .toSorted((a, b) => b.disks - a.disks)
+    .map((pool) => pool.name);
   const [chosen, input] = useText();
   const pool = chosen || names[0] || "";
   return [

@@ -29,7 +29,8 @@ function PoolRow({ pool }: { pool: Schemas["Pool"] }) {
           {pool.problem ? message(pool.problem) : facts.filter(Boolean).join(" · ")}
         </div>
         {Object.entries(pool.verbs).map(([verb, capability]) => {
-          const reason = forbidden(capability);
+          // A pool has one kind of snapshot, so the lack of compute snapshots is no limitation.
+          const reason = verb !== "compute-snapshot" && forbidden(capability);
           return (
             reason && (
               <div key={verb} className="muted small">

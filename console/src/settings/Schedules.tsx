@@ -52,7 +52,7 @@ function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
         {schedule.quiesce && <Tag tone="info">quiesced</Tag>}
         <div className="muted small">
           {keep === "none" ? "Takes no snapshots" : `Every ${every}, keeps ${keep}`} ·{" "}
-          {count(schedule.snapshots, "snapshot")} now
+          {count(schedule.snapshots, "snapshot")} on {count(schedule.disks, "disk")}
           {next && (
             <>
               {" "}

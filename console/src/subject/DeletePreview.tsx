@@ -41,7 +41,10 @@ export function DeletePreview({ previews, detailed }: { previews: Preview[]; det
   const lines = [
     ...steps.slice(0, MOST_LINES),
     ...(steps.length > MOST_LINES ? [`${count(steps.length - MOST_LINES, "more step")}.`] : []),
-    ...previews.flatMap((each) => each.notes.map(message)),
+    // The dialog has its own field for the grace period.
+    ...previews.flatMap((each) =>
+      each.notes.filter((note) => !note.includes("--grace")).map(message),
+    ),
   ];
   return (
     <Stack gap="xs">

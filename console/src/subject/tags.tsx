@@ -15,7 +15,7 @@ export const CONSISTENCY: Record<Schemas["Consistency"], string> = {
   crash: "crash-consistent",
   quiesced: "quiesced",
   memory: "with memory",
-  off: "powered off",
+  off: "VM was off",
 };
 
 export function StatusTag({ status }: { status: Schemas["VmStatus"] }) {

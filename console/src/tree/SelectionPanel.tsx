@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Stack } from "@mantine/core";
+import { CloseButton, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { count, timestamp } from "../format/units";
 import { CloneDialog } from "../subject/CloneDialog";
@@ -136,10 +136,10 @@ type Props = {
   nodes: Node[];
   selected: Snapshot[];
   authors: Map<string, string>;
-  onDeleted: () => void;
+  onClear: () => void;
 };
 
-export function SelectionPanel({ subject, nodes, selected, authors, onDeleted }: Props) {
+export function SelectionPanel({ subject, nodes, selected, authors, onClear }: Props) {
   const parts = selected.flatMap(({ name }) =>
     disksWith(subject, name).map((disk) => ({ disk, name })),
   );
@@ -156,7 +156,10 @@ export function SelectionPanel({ subject, nodes, selected, authors, onDeleted }:
     `${held.join(", ")} ${held.length > 1 ? "are" : "is"} held. Release the hold before you delete.`;
   const disks = new Set(parts.map((part) => part.disk)).size;
   return (
-    <Card title={single ? first.name : `${count(selected.length, "snapshot")} selected`}>
+    <Card
+      actions={<CloseButton aria-label="Close the selection" onClick={onClear} />}
+      title={single ? first.name : `${count(selected.length, "snapshot")} selected`}
+    >
       <Stack className="padded">
         {single && <SnapshotActions subject={subject} node={first} parts={parts} />}
         {single && (
@@ -176,7 +179,7 @@ export function SelectionPanel({ subject, nodes, selected, authors, onDeleted }:
             <DeleteSnapshotsDialog
               parts={parts}
               hasCompute={selected.some((node) => node.kind === "compute")}
-              onDeleted={onDeleted}
+              onDeleted={onClear}
             />
           }
         >

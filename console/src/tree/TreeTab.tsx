@@ -95,7 +95,11 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
   return (
     <div className={selection.size > 0 ? "with-panel selecting" : "with-panel"}>
       <Card
-        title={names.length > 0 ? count(names.length, "snapshot") : "No snapshots yet"}
+        title={
+          names.length > 0
+            ? `${count(names.length, "snapshot")} of ${subject.disk}`
+            : "No snapshots yet"
+        }
         actions={all}
       >
         <div className="tree-head muted small" aria-hidden>
@@ -178,7 +182,7 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
         nodes={nodes}
         selected={selectable.filter((node) => selection.has(node.name))}
         authors={authors}
-        onDeleted={() => setSelection([])}
+        onClear={() => setSelection([])}
       />
     </div>
   );

@@ -14,7 +14,14 @@ export function CommandLine({
   const clipboard = useClipboard();
   return (
     <div className="command">
-      <code>{text}</code>
+      <code>
+        {text.split(/(\s)/).map((word, index) => (
+          // biome-ignore lint/suspicious/noArrayIndexKey: words have no other identity
+          <span key={index} className={word.startsWith("-") ? "option" : undefined}>
+            {word}
+          </span>
+        ))}
+      </code>
       <ActionIcon variant="subtle" aria-label={label} onClick={() => clipboard.copy(text)}>
         {clipboard.copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
       </ActionIcon>

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Writes the audit records of one request. A start without an outcome marks a crash.
 final class RequestAudit {
+  /// The subject names this many items of a list; the record's request has them all.
+  private static final int NAMED = 4;
+
   private final Operation<?, ?> operation;
   private final Record request;
   private final String requestId;
@@ -72,6 +75,15 @@ final class RequestAudit {
     String disk = field("disk");
     String owner = disk != null ? disk : field("vm");
     if (owner == null) {
+      for (String name : List.of("snapshots", "disks")) {
+        if (field("name") == null
+            && RecordFields.value(request, name) instanceof List<?> all
+            && !all.isEmpty()) {
+          String first =
+              all.stream().limit(NAMED).map(String::valueOf).collect(Collectors.joining(", "));
+          return all.size() > NAMED ? first + " and " + (all.size() - NAMED) + " more" : first;
+        }
+      }
       return Stream.of(pool, field("name"), field("what"), field("job"))
           .filter(Objects::nonNull)
           .collect(Collectors.joining("/"));

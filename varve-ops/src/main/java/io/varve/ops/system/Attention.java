@@ -167,7 +167,9 @@ final class Attention {
                   Count.of(snapshots.size(), "snapshot"),
                   SnapshotHistory.FORGOTTEN_AFTER.toDays(),
                   snapshots.getFirst().name()),
-          manual("Delete or hold them: varve snapshot list " + disk.address()));
+          manual(
+              "Delete them, or hold those that you need. List them: varve snapshot list "
+                  + disk.address()));
     }
   }
 

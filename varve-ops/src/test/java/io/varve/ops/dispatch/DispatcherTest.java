@@ -2,6 +2,7 @@
 package io.varve.ops.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -15,6 +16,8 @@ import io.varve.api.Response;
 import io.varve.api.Role;
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.audit.AuditRecord.Outcome;
+import io.varve.api.snapshot.DeleteSnapshots;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.engine.model.PoolView;
 import io.varve.ops.Caller;
 import io.varve.ops.OpsBed;
@@ -94,6 +97,15 @@ class DispatcherTest {
             tuple("ann", "main/web", List.of("main"), Outcome.SUCCEEDED));
     assertThat(OpsBed.token(Role.VIEWER, "main").sees(audit().getLast())).isTrue();
     assertThat(OpsBed.token(Role.VIEWER, "other").sees(audit().getLast())).isFalse();
+  }
+
+  @Test
+  void theSubjectNamesASelection() throws IOException {
+    DeleteSnapshots request = new DeleteSnapshots(List.of("web@a", "web@b"), false, null, false);
+    assertThatThrownBy(() -> bed.call(SnapshotOperations.DELETE_SELECTION, request))
+        .isInstanceOf(ApiException.class);
+
+    assertThat(audit().getLast().subject()).isEqualTo("web@a, web@b");
   }
 
   @Test

@@ -8,6 +8,7 @@ import io.varve.api.Download;
 import io.varve.api.HostPath;
 import io.varve.api.Operation;
 import io.varve.api.Role;
+import io.varve.api.data.MapChanges;
 import io.varve.engine.DiskAddress;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
@@ -120,7 +121,7 @@ class RolesTest extends ApiTest {
       case "snapshot" -> "s";
       case "snapshots" -> target.address() + "@s";
       case "job", "jobs" -> target.job();
-      case "to" -> "p/new";
+      case "to" -> field.getDeclaringRecord() == MapChanges.class ? "@s" : "p/new";
       case "size" -> "16M";
       case "offset", "length" -> "512";
       case "timeout" -> "0s";
@@ -140,7 +141,9 @@ class RolesTest extends ApiTest {
       boolean anyPool = name.equals("pool") && target.pool().equals("-");
       if (operation.inPath(name)) {
         path.put(name, anyPool && !RecordFields.isOptional(field) ? "q" : sample(field, target));
-      } else if (!RecordFields.isOptional(field) || (TARGETS.contains(name) && !anyPool)) {
+      } else if (!RecordFields.isOptional(field)
+          || (TARGETS.contains(name) && !anyPool)
+          || (operation.requestType() == MapChanges.class && name.equals("snapshot"))) {
         fields.put(RecordFields.name(field), sample(field, target));
       }
     }
