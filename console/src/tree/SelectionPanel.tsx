@@ -174,7 +174,7 @@ export function SelectionPanel({ subject, nodes, selected, authors, onClear }: P
           size="sm"
           variant="light"
           color="red"
-          blocked={blocked}
+          blocked={blocked || (preview.error && message(preview.error.message))}
           dialog={
             <DeleteSnapshotsDialog
               parts={parts}
