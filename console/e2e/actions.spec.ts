@@ -60,17 +60,17 @@ test("deletes several snapshots, undoes it, and then frees the promised bytes", 
   await expect(boxes).toHaveCount(5);
   async function askToDelete() {
     await boxes.nth(0).check();
-    await boxes.nth(2).click({ modifiers: ["Shift"] });
-    await expect(page.getByRole("heading", { name: "3 snapshots selected" })).toBeVisible();
+    await boxes.nth(1).click({ modifiers: ["Shift"] });
+    await expect(page.getByRole("heading", { name: "2 snapshots selected" })).toBeVisible();
     await button(page, "Delete from 2 disks").click();
   }
 
   await askToDelete();
   await submit(page);
-  await expect(boxes).toHaveCount(2);
-  await expect(page.getByText(/Can be recovered for/)).toHaveCount(3);
+  await expect(boxes).toHaveCount(3);
+  await expect(page.getByText(/Can be recovered for/)).toHaveCount(2);
   await button(page, "Undo").click();
-  await expect(page.getByText("Recovered 3 snapshots.")).toBeVisible();
+  await expect(page.getByText("Recovered 2 snapshots.")).toBeVisible();
   await expect(boxes).toHaveCount(5);
 
   await askToDelete();
@@ -83,7 +83,7 @@ test("deletes several snapshots, undoes it, and then frees the promised bytes", 
 
   expect(promised).toBeGreaterThan(0);
   expect(before - allocated(demo.site, busy)).toBe(promised);
-  await expect(boxes).toHaveCount(2);
+  await expect(boxes).toHaveCount(3);
 });
 
 test("holds, renames and describes by keyboard, and shows text as text", async ({
@@ -153,7 +153,7 @@ test("gives the pool's reason for what external storage cannot do", async ({
   await page.goto(`${demo.origin}/disks/san/archive`);
   await button(page, "Take snapshot").click();
   await expect(page.getByRole("radio", { name: "Storage snapshot" })).toBeDisabled();
-  await expect(page.getByRole("dialog")).toContainText("external storage");
+  await expect(page.getByRole("dialog")).toContainText("External storage has one image");
   await page.getByLabel("Name").fill("inside");
   await submit(page);
   await expect(snapshot(page, "inside")).toBeVisible();

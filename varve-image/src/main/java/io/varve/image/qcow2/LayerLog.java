@@ -128,11 +128,10 @@ final class LayerLog implements Closeable {
   }
 
   static @Nullable FileStorage fileOf(Storage storage) {
-    return switch (storage) {
-      case FileStorage file -> file;
-      case ForwardingStorage forwarding -> fileOf(forwarding.inner());
-      default -> null;
-    };
+    if (storage instanceof ForwardingStorage forwarding) {
+      return fileOf(forwarding.inner());
+    }
+    return storage instanceof FileStorage file ? file : null;
   }
 
   static FileKey keyOf(Storage storage) {

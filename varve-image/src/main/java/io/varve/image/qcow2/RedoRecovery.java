@@ -208,8 +208,8 @@ final class RedoRecovery {
   private UnreplayedWritesException refusal(String why, @Nullable Exception cause) {
     String message =
         ("%s was not closed and may have unflushed writes, but %s. Open it for writing on the host"
-                + " and as the user that wrote it, or discard these writes: qemu-img check -r leaks"
-                + " %1$s")
+                + " and as the user that wrote it, or stop its clients and discard these writes:"
+                + " qemu-img check -r leaks %1$s")
             .formatted(storage.name(), why);
     return cause == null
         ? new UnreplayedWritesException(message)
