@@ -32,7 +32,7 @@ record KilledImage(SparseBytes bytes, Map<String, ByteBuffer> logs) {
   /// The storage must not change meanwhile; the logs may.
   static KilledImage capture(SparseStorage storage, Path directory) throws IOException {
     Map<String, ByteBuffer> logs = read(directory);
-    for (Map<String, ByteBuffer> again; !(again = read(directory)).equals(logs); ) {
+    for (var again = read(directory); !again.equals(logs); again = read(directory)) {
       logs = again;
     }
     return new KilledImage(storage.content(), logs);

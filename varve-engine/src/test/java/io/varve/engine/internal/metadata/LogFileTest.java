@@ -113,7 +113,8 @@ class LogFileTest {
     commit();
 
     Tables again = read(path);
-    assertThat(dump(again)).isEqualTo(dump(tables)).hasSize(10);
+    // Ten built-in kinds, and the row of this host.
+    assertThat(dump(again)).isEqualTo(dump(tables)).hasSize(11);
     assertThat(again.disks()).isEqualTo(tables.disks());
     assertThat(again.jobs()).isEqualTo(tables.jobs());
     assertThat(again.snapshots(new UUID(3, 1))).isEqualTo(tables.snapshots(new UUID(3, 1)));
