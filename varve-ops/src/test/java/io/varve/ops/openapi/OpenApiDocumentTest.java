@@ -37,7 +37,9 @@ class OpenApiDocumentTest {
                 .allMatch(placeholder -> fields.contains(placeholder.group(1)), operation.id());
             assertThat(
                     operation.method().equals("GET")
-                        && operation.permission() == Permission.OPERATE)
+                        && operation.permission() == Permission.OPERATE
+                        // It only completes an operation that was interrupted.
+                        && !operation.id().equals("showDiskPath"))
                 .as(operation.id() + " changes something in a GET request")
                 .isFalse();
           });
