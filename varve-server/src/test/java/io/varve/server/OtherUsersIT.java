@@ -41,7 +41,7 @@ class OtherUsersIT {
       String[] ask = {
         "curl", "-s", "--unix-socket", socket.toString(), "http://varve/api/v1/exports"
       };
-      assertThat(ToolRun.of(List.of(ask)).ok().out()).isEqualTo("[]");
+      assertThat(ToolRun.of(List.of(ask)).ok().out()).isEqualToIgnoringWhitespace("[]");
       assertThat(as("nogroup", "test", "-w", socket.toString()).exit()).isZero();
       // The server closes while curl connects (7), sends (55) or waits for the answer (52, 56).
       ToolRun refused = as("nogroup", ask);

@@ -44,8 +44,35 @@ public final class DiskService implements ServerEndpoint {
   private final LocalWriter writer;
   private final Consumer<String> log;
 
-  /// Jobs are tried every few seconds, and may warn of the same thing each time.
-  private final AtomicReference<String> lastJobWarning = new AtomicReference<>("");
+  private final Listener listener;
+
+  /// Cancels long work when the server stops, and logs the engine's warnings.
+  private static final class Listener implements ProgressListener {
+    private final Consumer<String> log;
+
+    /// Jobs are tried every few seconds, and may warn of the same thing each time.
+    private final AtomicReference<String> lastWarning = new AtomicReference<>("");
+
+    private volatile BooleanSupplier stopping = () -> false;
+
+    Listener(Consumer<String> log) {
+      this.log = log;
+    }
+
+    @Override
+    public void progress(String phase, long doneBytes, long totalBytes) {
+      if (stopping.getAsBoolean()) {
+        throw new CancellationException();
+      }
+    }
+
+    @Override
+    public void warning(String message) {
+      if (!message.equals(lastWarning.getAndSet(message))) {
+        log.accept("warning: " + message);
+      }
+    }
+  }
 
   /// @param address by which other processes reach the server
   /// @param socket where clients connect
@@ -53,10 +80,12 @@ public final class DiskService implements ServerEndpoint {
   public record Settings(
       Path home, String address, Path socket, InstantSource clock, Consumer<String> log) {}
 
-  public DiskService(Varve varve, Settings settings) throws IOException {
+  public DiskService(Varve engine, Settings settings) throws IOException {
+    this.listener = new Listener(settings.log);
+    // One view for all: it remembers waiting jobs between runs, and which one a client must await.
+    this.varve = EngineViews.of(engine).view(listener, Set.of());
     GuestHost guests = GuestHost.of(varve);
     PausedGuests paused = new PausedGuests(guests, settings.socket, this::use);
-    this.varve = varve;
     this.log = settings.log;
     this.host = DiskHost.of(varve);
     this.config = ExportConfig.read(settings.home);
@@ -200,24 +229,8 @@ public final class DiskService implements ServerEndpoint {
         table.entries().stream()
             .map(disk -> disk.known().key().split("@", 2)[0])
             .collect(Collectors.toSet());
-    ProgressListener listener =
-        new ProgressListener() {
-          @Override
-          public void progress(String phase, long doneBytes, long totalBytes) {
-            if (stopping.getAsBoolean()) {
-              throw new CancellationException();
-            }
-          }
-
-          @Override
-          public void warning(String message) {
-            if (!message.equals(lastJobWarning.getAndSet(message))) {
-              log.accept("warning: " + message);
-            }
-          }
-        };
-    DiskHost.of(EngineViews.of(varve).view(listener, Set.of()))
-        .runJobs(disk -> jobUse(disk, read), failures);
+    listener.stopping = stopping;
+    host.runJobs(disk -> jobUse(disk, read), failures);
   }
 
   private DiskHost.Use jobUse(DiskHost.Known disk, Set<String> read) {
