@@ -4,6 +4,7 @@ package io.varve.server;
 import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.model.JobState;
@@ -110,7 +111,8 @@ class ServedJobsIT {
       client.run("write -P 3 4k 4k");
       bed.verbs.jobs().limit(job, 0);
       await(job, JobState.DONE);
-      assertThat(bed.openLayers()).isEqualTo(2);
+      // The server reloads the chain after the job has ended.
+      ServerBed.await(() -> assertDoesNotThrow(bed::openLayers) == 2);
       assertThat(bed.verbs.snapshots().list(at("c"))).isEmpty();
       client.run("read -P 1 8k 1016k");
       client.run("write -P 4 3M 1M");
