@@ -17,6 +17,9 @@ module io.varve.ops {
   exports io.varve.ops.audit to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.cluster to
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.ops.copy to
       io.varve.cli,
       io.varve.server;

@@ -6,14 +6,21 @@ import io.varve.api.Permission;
 import io.varve.api.Role;
 import io.varve.api.audit.AuditRecord;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Who makes a request.
 ///
 /// @param name a user name, or the name of a token or a schedule
 /// @param pools the names of the pools that the caller is limited to; empty for no limit
-public record Caller(String name, Role role, Set<String> pools, Channel channel) {
+/// @param origin the name of the cluster host that forwarded the request; null if none did
+public record Caller(
+    String name, Role role, Set<String> pools, Channel channel, @Nullable String origin) {
   public Caller {
     pools = Set.copyOf(pools);
+  }
+
+  public Caller(String name, Role role, Set<String> pools, Channel channel) {
+    this(name, role, pools, channel, null);
   }
 
   /// A caller who is limited only by the permissions of this process.

@@ -3,11 +3,13 @@ package io.varve.ops;
 
 import io.varve.api.Problem;
 import io.varve.engine.Varve;
+import io.varve.ops.cluster.Cluster;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Everything that a handler may use for one request.
@@ -26,6 +28,9 @@ public interface OperationContext {
 
   /// The home directory.
   Path home();
+
+  /// The cluster that this host is a member of; empty on a single host.
+  Optional<Cluster> cluster();
 
   InstantSource clock();
 

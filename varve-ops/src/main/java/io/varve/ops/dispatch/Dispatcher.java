@@ -12,6 +12,7 @@ import io.varve.ops.Caller;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.audit.AuditLog;
+import io.varve.ops.cluster.Membership;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -27,7 +28,17 @@ public final class Dispatcher {
   /// @param engine returns the same engine on each call; the dispatcher does not close it
   /// @param variables the environment variables of the process
   public record Environment(
-      Supplier<Varve> engine, Path home, InstantSource clock, Map<String, String> variables) {}
+      Supplier<Varve> engine,
+      Path home,
+      InstantSource clock,
+      Map<String, String> variables,
+      Membership membership) {
+    /// For a single host.
+    public Environment(
+        Supplier<Varve> engine, Path home, InstantSource clock, Map<String, String> variables) {
+      this(engine, home, clock, variables, Membership.NONE);
+    }
+  }
 
   private final Environment environment;
   private final AuditLog audit;
@@ -46,6 +57,10 @@ public final class Dispatcher {
   /// All operations that have a handler here.
   public List<Operation<?, ?>> operations() {
     return table.operations();
+  }
+
+  public Membership membership() {
+    return environment.membership();
   }
 
   public AuditLog audit() {

@@ -12,6 +12,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.ops.Caller;
 import io.varve.ops.OperationContext;
 import io.varve.ops.audit.AuditLog;
+import io.varve.ops.cluster.Cluster;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import java.time.InstantSource;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -69,6 +71,11 @@ final class RequestContext implements OperationContext, ProgressListener {
   @Override
   public Path home() {
     return host.home();
+  }
+
+  @Override
+  public Optional<Cluster> cluster() {
+    return host.membership().cluster();
   }
 
   @Override

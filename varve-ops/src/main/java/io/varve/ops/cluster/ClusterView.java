@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.cluster;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The members and the quorum at one moment.
+///
+/// @param members hosts and witnesses, by name
+/// @param noQuorum why this host is not part of a live majority, with the code `no-quorum`; null if
+///   it is
+public record ClusterView(List<Member> members, @Nullable Problem noQuorum) {
+  public ClusterView {
+    members = List.copyOf(members);
+  }
+
+  public boolean hasQuorum() {
+    return noQuorum == null;
+  }
+
+  /// Returns this view.
+  ///
+  /// @throws ApiException `no-quorum`, with the reason
+  public ClusterView requireQuorum() {
+    if (noQuorum != null) {
+      throw new ApiException(noQuorum);
+    }
+    return this;
+  }
+
+  /// The members that are not witnesses.
+  public List<Member> hosts() {
+    return members.stream().filter(each -> !each.witness()).toList();
+  }
+
+  public Optional<Member> find(UUID id) {
+    return members.stream().filter(each -> each.id().equals(id)).findFirst();
+  }
+
+  /// The member with this name.
+  ///
+  /// @throws ApiException `host-not-found`
+  public Member named(String name) {
+    return members.stream()
+        .filter(each -> each.name().equals(name))
+        .findFirst()
+        .orElseThrow(() -> hostNotFound(name));
+  }
+
+  /// The refusal for a name or ID that no member has.
+  public static ApiException hostNotFound(String host) {
+    return new ApiException(
+        Problem.of(
+            404,
+            "host-not-found",
+            "the cluster has no host '" + host + "'",
+            "List the hosts: varve cluster status"));
+  }
+}
