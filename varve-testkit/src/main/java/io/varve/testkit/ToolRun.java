@@ -7,6 +7,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +28,16 @@ public record ToolRun(List<String> command, int exit, String out, String err) {
 
   /// Runs a program in a folder, with `input` as its standard input.
   public static ToolRun of(List<String> command, Path directory, String input) throws IOException {
+    return of(command, directory, input, SECONDS);
+  }
+
+  /// Runs a program that may take longer than most.
+  public static ToolRun of(List<String> command, Duration limit) throws IOException {
+    return of(command, Path.of("").toAbsolutePath(), "", limit.toSeconds());
+  }
+
+  private static ToolRun of(List<String> command, Path directory, String input, long seconds)
+      throws IOException {
     ProcessBuilder builder = new ProcessBuilder(command).directory(directory.toFile());
     builder.environment().put("LC_ALL", "C");
     KeyClock.slowDown(command, builder.environment());
@@ -39,9 +50,9 @@ public record ToolRun(List<String> command, int exit, String out, String err) {
       // A program may end before it has read all that it was given; its exit code tells more.
     }
     try {
-      if (!process.waitFor(SECONDS, TimeUnit.SECONDS)) {
+      if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        throw new AssertionError(String.join(" ", command) + " ran for over " + SECONDS + " s");
+        throw new AssertionError(String.join(" ", command) + " ran for over " + seconds + " s");
       }
     } catch (InterruptedException e) {
       process.destroyForcibly();
