@@ -21,6 +21,10 @@ module io.varve.engine {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.engine.shared to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.engine.view to
       io.varve.ops,
       io.varve.server;

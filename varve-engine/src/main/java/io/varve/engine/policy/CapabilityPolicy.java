@@ -4,6 +4,7 @@ package io.varve.engine.policy;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 
 /// The rule that decides which verbs a pool has. A pure function: no clock, no store, no catalog.
@@ -23,6 +24,7 @@ import java.util.Map;
 /// without its inverse.
 public final class CapabilityPolicy {
   private static final int ENOUGH_VOTES = 3;
+  private static final String JOIN = "varve cluster token";
 
   private CapabilityPolicy() {}
 
@@ -39,6 +41,17 @@ public final class CapabilityPolicy {
     return verdicts;
   }
 
+  /// The verdict on each verb for a shared pool. The rule is the same, but its hosts and witnesses
+  /// are the members of its cluster, and are added by joining it.
+  public static Map<Verb, Verdict> decideInCluster(
+      QuorumProfile profile, int hosts, int witnesses) {
+    Map<Verb, Verdict> verdicts = decide(PoolKind.VIRTUAL, profile, hosts, witnesses);
+    for (Verb verb : List.of(Verb.STORAGE_SNAPSHOT, Verb.FAST_CLONE)) {
+      verdicts.put(verb, sharedMetadata(verb, profile, hosts, witnesses, true));
+    }
+    return verdicts;
+  }
+
   /// The verdict on one verb.
   public static Verdict decide(
       Verb verb, PoolKind kind, QuorumProfile profile, int hosts, int witnesses) {
@@ -50,7 +63,7 @@ public final class CapabilityPolicy {
       case STORAGE_SNAPSHOT, FAST_CLONE ->
           kind == PoolKind.EXTERNAL
               ? noPlaceForLayers(verb)
-              : sharedMetadata(verb, profile, hosts, witnesses);
+              : sharedMetadata(verb, profile, hosts, witnesses, false);
       case COMPUTE_SNAPSHOT ->
           kind == PoolKind.EXTERNAL
               ? Verdict.allow("external storage stores snapshots inside the image")
@@ -70,15 +83,16 @@ public final class CapabilityPolicy {
   }
 
   private static Verdict sharedMetadata(
-      Verb verb, QuorumProfile profile, int hosts, int witnesses) {
+      Verb verb, QuorumProfile profile, int hosts, int witnesses, boolean inCluster) {
     if (hasQuorum(profile, hosts, witnesses)) {
       return Verdict.allow("virtual storage with " + voters(profile, hosts, witnesses));
     }
     String join =
         profile == QuorumProfile.STRICT
-            ? "Add a third host (varve pool add-host)"
+            ? "Add a third host (%s)".formatted(inCluster ? JOIN : "varve pool add-host")
                 + (witnesses > 0 ? ", or set the profile to quorum so that the witness counts" : "")
-            : "Add a third host or a witness (varve pool add-witness)";
+            : "Add a third host or a witness (%s)"
+                .formatted(inCluster ? JOIN : "varve pool add-witness");
     String instead =
         verb == Verb.FAST_CLONE
             ? "create a full clone"

@@ -4,7 +4,9 @@ package io.varve.engine.internal.attach;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.serve.Attachment;
+import io.varve.engine.shared.DiskOwner;
 import io.varve.image.words.ShellWord;
+import java.util.Objects;
 
 /// The messages about a disk that is attached.
 public final class AttachmentErrors {
@@ -32,6 +34,31 @@ public final class AttachmentErrors {
         "disk '%s' is %s".formatted(row.export(), describe(row)),
         "Run the command on that host. If it is down for good, take the disk from it: "
             + force(row));
+  }
+
+  static BusyException otherHost(DiskOwner owner) {
+    String host = owner.host().name();
+    return new BusyException(
+        ProblemCode.BUSY,
+        "disk '%s' is in use on host '%s'".formatted(owner.address(), host),
+        "Run the command on that host. If it is down for good, take the disk from it: varve detach "
+            + ShellWord.of(owner.address().toString())
+            + " --force");
+  }
+
+  static BusyException moving(DiskOwner owner) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        "disk '%s' is migrating to host '%s'"
+            .formatted(owner.address(), Objects.requireNonNull(owner.target()).name()),
+        "Try again when the migration has finished, or abort it.");
+  }
+
+  static BusyException ownerChanged(DiskOwner expected) {
+    return new BusyException(
+        ProblemCode.CONFLICT,
+        "the owner of disk '%s' has changed".formatted(expected.address()),
+        "Try again.");
   }
 
   static BusyException otherServer(Attachment row) {

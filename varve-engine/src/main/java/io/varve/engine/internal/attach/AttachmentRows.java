@@ -86,7 +86,7 @@ public final class AttachmentRows {
     return ROWS.in(tx, pool);
   }
 
-  private LocalHost host() {
+  LocalHost host() {
     LocalHost known = host;
     if (known == null) {
       known = Problems.guard(() -> LocalHost.of(context.config().home()));

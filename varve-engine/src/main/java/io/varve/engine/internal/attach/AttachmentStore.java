@@ -17,6 +17,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.shared.DiskOwner;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -42,11 +43,13 @@ public final class AttachmentStore {
   private final Context context;
   private final AttachmentRows rows;
   private final Resolver resolver;
+  private final OwnerRows owners;
 
   public AttachmentStore(Context context, AttachmentRows rows, Resolver resolver) {
     this.context = context;
     this.rows = rows;
     this.resolver = resolver;
+    this.owners = new OwnerRows(context, rows);
   }
 
   /// The result of [#claim].
@@ -98,6 +101,7 @@ public final class AttachmentStore {
 
   /// The header mark is about the latest revocation only, so earlier ones lose their claim to it.
   private void insert(CatalogTx tx, Attachment created) {
+    owners.requireNoOtherHost(tx, created.pool(), created.disk());
     RowTable<Attachment> table = AttachmentRows.in(tx, created.pool());
     for (Attachment old : rows.ofDisk(tx, created.pool(), created.disk())) {
       if (old.content() == Attachment.Content.UNCHANGED) {
@@ -135,7 +139,11 @@ public final class AttachmentStore {
           if (now != null) {
             return !now.isRevoked();
           }
-          if (rows.live(tx, attachment.pool(), attachment.disk()) != null) {
+          if (rows.live(tx, attachment.pool(), attachment.disk()) != null
+              || owners
+                  .of(tx, attachment.pool(), attachment.disk())
+                  .filter(owner -> owner.isExclusive() && !owners.isSelf(owner.host()))
+                  .isPresent()) {
             return false;
           }
           insert(tx, attachment);
@@ -254,6 +262,7 @@ public final class AttachmentStore {
   }
 
   private @Nullable Attachment revokeRow(Resolver.Found disk) {
+    owners.of(disk).filter(DiskOwner::isExclusive).map(List::of).ifPresent(owners::release);
     Attachment live = rows.live(disk);
     return live == null
         ? null

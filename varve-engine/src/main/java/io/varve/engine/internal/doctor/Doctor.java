@@ -5,6 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -136,6 +137,8 @@ public final class Doctor {
     }
     PoolFile file =
         new PoolFile(site.row().id(), site.row().name(), extended)
+            .withCluster(
+                parts.context().read(tx -> ClusterRow.of(tx, site.row().id())).orElse(null))
             .withBooks(parts.context().rows().hadLog(site));
     parts
         .context()

@@ -5,8 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// The identity under which this host appears in a pool's rows.
 ///
@@ -20,6 +22,9 @@ public record LocalHost(UUID id, String name, UUID bootId) {
   /// An optional file in the home whose content replaces the host name and the machine ID. It gives
   /// a container, whose host name changes with each start, a stable identity.
   public static final String NAME_FILE = "host-name";
+
+  /// The file in the home that holds the ID of its cluster, while it is a member of one.
+  public static final String CLUSTER_FILE = "cluster/id";
 
   private static final Path MACHINE_ID = Path.of("/etc/machine-id");
   private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
@@ -36,6 +41,18 @@ public record LocalHost(UUID id, String name, UUID bootId) {
     String name = read(HOST_NAME);
     String machine = Files.exists(MACHINE_ID) ? read(MACHINE_ID) : "";
     return new LocalHost(derive(machine, name), name, UUID.fromString(boot));
+  }
+
+  /// The cluster of which the host that uses `home` is a member, or null.
+  public static @Nullable UUID clusterOf(Path home) throws IOException {
+    Path file = home.resolve(CLUSTER_FILE);
+    try {
+      return UUID.fromString(read(file));
+    } catch (NoSuchFileException _) {
+      return null;
+    } catch (IllegalArgumentException e) {
+      throw new IOException(file + " does not contain the ID of a cluster", e);
+    }
   }
 
   /// True if a row with these IDs was written by this host. The boot ID recognizes a host that was

@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Context;
@@ -47,11 +48,13 @@ public final class JobRunner {
   private final Journal journal;
   private final ChainRefresh refresh;
   private final LockConflicts conflicts;
+  private final OwnerRows owners;
   private final Map<String, JobKind> kinds = new HashMap<>();
 
   /// @param refresh told when a job has changed the chains of a family
   public JobRunner(Context context, Journal journal, ChainRefresh refresh, DiskWriters writers) {
     this.conflicts = new LockConflicts(context, writers);
+    this.owners = new OwnerRows(context, writers.rows());
     this.context = context;
     this.journal = journal;
     this.refresh = refresh;
@@ -167,6 +170,7 @@ public final class JobRunner {
     }
     try {
       site.requirePresent();
+      owners.requireNoFileMoving(row.pool(), row.family());
       refresh.prepare(site, row.family());
       kind.run(run);
       refresh.merged(site, row.family());

@@ -12,9 +12,11 @@ import io.varve.image.words.ShellWord;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps a virtual pool to one host while any host's mount of it is unsafe.
+/// Keeps a virtual pool to one host while any host's mount of it is unsafe, and a shared pool to
+/// the members of its cluster, whose mounts were probed when they joined it.
 ///
 /// Every commit records its host and that host's [MountHazard]. A host may change the pool if no
 /// other host is recorded, or if all mounts are safe. Thread-safe.
@@ -38,6 +40,10 @@ final class HostAdmission {
     if (!site.virtual()) {
       return null;
     }
+    UUID cluster = ClusterRow.of(tables, site.row().id()).orElse(null);
+    if (cluster != null) {
+      return isMemberOf(cluster) ? null : notMember();
+    }
     Probe own = probe();
     for (HostRow other : hosts(tables)) {
       HostRow unsafe = own.row.hazard() != null ? own.row : other;
@@ -56,6 +62,22 @@ final class HostAdmission {
     return null;
   }
 
+  private boolean isMemberOf(UUID cluster) {
+    return Problems.guard(() -> cluster.equals(LocalHost.clusterOf(home)));
+  }
+
+  private RefusedException notMember() {
+    String pool = site.row().name();
+    return new RefusedException(
+        ProblemCode.NOT_ALLOWED_HERE,
+        "pool '%s' is shared by a cluster, and this home (%s) is not a member"
+            .formatted(pool, home),
+        "Use a host of that cluster, or join it. If the cluster no longer uses the pool: varve pool"
+            + " unshare "
+            + pool
+            + ".");
+  }
+
   /// Records this host in a transaction that is about to commit.
   ///
   /// @throws RefusedException if this host must not change the pool. Forgetting a host is allowed,
@@ -64,7 +86,8 @@ final class HostAdmission {
     RefusedException refusal = refusal(changed);
     if (refusal == null) {
       record(changed);
-    } else if (hosts(changed).size() >= hosts(before).size()) {
+    } else if (hosts(changed).size() >= hosts(before).size()
+        || ClusterRow.of(changed, site.row().id()).isPresent()) {
       throw refusal;
     }
   }

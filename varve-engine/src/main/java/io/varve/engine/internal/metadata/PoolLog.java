@@ -351,6 +351,9 @@ final class PoolLog {
     boolean current = !site.virtual() || PoolFile.read(site.root()).isCurrent();
     if (current) {
       hosts.record(tables);
+      if (site.virtual()) {
+        ClusterRow.set(tables, site.row().id(), PoolFile.read(site.root()).cluster());
+      }
     }
     write(fence, tables, current ? LogFormat.CURRENT : LogFormat.LEGACY, number);
   }

@@ -44,12 +44,21 @@ import org.jspecify.annotations.Nullable;
 /// @param extendedL2 new layers have subclusters
 /// @param version of the pool's format
 /// @param reserve room that copies leave to VMs; null for the usual one
+/// @param cluster that shares the pool, or null. The file of a shared pool is written with version
+///   4, so that programs which know no clusters refuse it
 public record PoolFile(
-    UUID id, String name, boolean extendedL2, int version, @Nullable StoreReserve reserve) {
+    UUID id,
+    String name,
+    boolean extendedL2,
+    int version,
+    @Nullable StoreReserve reserve,
+    @Nullable UUID cluster) {
   public static final String FILE_NAME = "varve-pool.json";
   private static final String VERSION_KEY = "varve-pool";
   private static final int WITHOUT_BOOKS = 1;
   private static final int VERSION = 3;
+  private static final int SHARED_VERSION = 4;
+  private static final String CLUSTER_KEY = "cluster";
   private static final String KIND = "virtual";
   private static final String SUBCLUSTERS_KEY = "subclusters";
   private static final String OFF = "off";
@@ -70,20 +79,24 @@ public record PoolFile(
 
   /// Of a pool of today's format.
   public PoolFile(UUID id, String name, boolean extendedL2) {
-    this(id, name, extendedL2, VERSION, null);
+    this(id, name, extendedL2, VERSION, null, null);
   }
 
   /// The same pool in the current format, or in format 1.
   public PoolFile withBooks(boolean some) {
-    return new PoolFile(id, name, extendedL2, some ? VERSION : WITHOUT_BOOKS, reserve);
+    return new PoolFile(id, name, extendedL2, some ? VERSION : WITHOUT_BOOKS, reserve, cluster);
   }
 
   public PoolFile withExtendedL2(boolean on) {
-    return new PoolFile(id, name, on, version, reserve);
+    return new PoolFile(id, name, on, version, reserve, cluster);
   }
 
   public PoolFile withReserve(@Nullable StoreReserve other) {
-    return new PoolFile(id, name, extendedL2, version, other);
+    return new PoolFile(id, name, extendedL2, version, other, cluster);
+  }
+
+  public PoolFile withCluster(@Nullable UUID other) {
+    return new PoolFile(id, name, extendedL2, version, reserve, other);
   }
 
   public boolean hasBooks() {
@@ -105,9 +118,18 @@ public record PoolFile(
       more += more(PERCENT_KEY, String.valueOf(reserve.percent()));
       more += more(BYTES_KEY, String.valueOf(reserve.mostBytes()));
     }
+    if (cluster != null) {
+      more += more(CLUSTER_KEY, cluster.toString());
+    }
     // The version as text: a locale may have digits of its own.
     return "{\n  \"%s\": %s,\n  \"kind\": \"%s\",\n  \"id\": \"%s\",\n  \"name\": \"%s\"%s\n}\n"
-        .formatted(VERSION_KEY, String.valueOf(version), KIND, id, name, more);
+        .formatted(
+            VERSION_KEY,
+            String.valueOf(cluster == null ? version : SHARED_VERSION),
+            KIND,
+            id,
+            name,
+            more);
   }
 
   private static String more(String key, String value) {
@@ -158,7 +180,7 @@ public record PoolFile(
     Map<String, String> fields = parse(file, content);
     String text = fields.get(VERSION_KEY);
     int version = text != null && text.matches("\\p{Nd}+") ? Integer.parseInt(text) : 0;
-    if (version < WITHOUT_BOOKS || version > VERSION) {
+    if (version < WITHOUT_BOOKS || version > SHARED_VERSION) {
       throw damaged(file, "its version is " + text + ", expected " + VERSION);
     }
     if (!KIND.equals(fields.get("kind"))) {
@@ -171,9 +193,17 @@ public record PoolFile(
     }
     try {
       boolean subclusters = !OFF.equals(fields.get(SUBCLUSTERS_KEY));
-      return new PoolFile(UUID.fromString(id), name, subclusters, version, reserve(file, fields));
+      UUID cluster =
+          version == SHARED_VERSION ? UUID.fromString(fields.getOrDefault(CLUSTER_KEY, "")) : null;
+      return new PoolFile(
+          UUID.fromString(id),
+          name,
+          subclusters,
+          Math.min(version, VERSION),
+          reserve(file, fields),
+          cluster);
     } catch (IllegalArgumentException _) {
-      throw damaged(file, "its id is not a UUID");
+      throw damaged(file, "its id or cluster is not a UUID");
     }
   }
 

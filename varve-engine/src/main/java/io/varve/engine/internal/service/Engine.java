@@ -25,12 +25,15 @@ import io.varve.engine.internal.replication.CopiesImpl;
 import io.varve.engine.internal.schedule.SchedulesImpl;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.EngineViews;
 import java.util.List;
 import java.util.Set;
 
 /// The engine behind the facade.
-public final class Engine implements Varve, EngineViews, DiskHost.Provider, GuestHost.Provider {
+public final class Engine
+    implements Varve, EngineViews, DiskHost.Provider, GuestHost.Provider, SharedPools.Provider {
   private final EngineComponents parts;
   private final boolean isView;
   private final Pools pools;
@@ -163,6 +166,16 @@ public final class Engine implements Varve, EngineViews, DiskHost.Provider, Gues
   @Override
   public GuestHost guests() {
     return guests;
+  }
+
+  @Override
+  public SharedPools sharedPools() {
+    return new SharedPoolsImpl(parts);
+  }
+
+  @Override
+  public Owners owners() {
+    return new OwnersImpl(parts);
   }
 
   @Override

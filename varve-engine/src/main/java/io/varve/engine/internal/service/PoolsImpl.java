@@ -20,6 +20,7 @@ import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.Reaper;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.metadata.HostRow;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolFile;
@@ -180,9 +181,19 @@ final class PoolsImpl implements Pools {
     return change(
         pool,
         (tx, row) -> {
+          requireDeclaredMembers(tx, row);
           requireOneVote(tx.members(row.id()), name, role);
           tx.addMember(new MemberRow(row.id(), name, role));
         });
+  }
+
+  private static void requireDeclaredMembers(CatalogTx tx, PoolRow pool) {
+    if (ClusterRow.of(tx, pool.id()).isPresent()) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "pool '" + pool.name() + "' is shared, so its members are those of the cluster",
+          "List them: varve cluster status. To add one, start with: varve cluster token.");
+    }
   }
 
   /// A machine that is host and witness at once would vote twice.
@@ -200,6 +211,7 @@ final class PoolsImpl implements Pools {
     return change(
         pool,
         (tx, row) -> {
+          requireDeclaredMembers(tx, row);
           boolean recorded = role == MemberRow.Role.HOST && HostRow.forget(tx, row.id(), name);
           if (!tx.removeMember(new MemberRow(row.id(), name, role)) && !recorded) {
             throw new NotFoundException(

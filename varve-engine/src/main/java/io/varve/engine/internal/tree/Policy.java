@@ -6,6 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.policy.CapabilityPolicy;
@@ -22,7 +23,9 @@ public final class Policy {
     List<MemberRow> members = tx.members(pool.id());
     int hosts = count(members, MemberRow.Role.HOST);
     int witnesses = count(members, MemberRow.Role.WITNESS);
-    return CapabilityPolicy.decide(pool.kind(), pool.profile(), hosts, witnesses);
+    return ClusterRow.of(tx, pool.id()).isPresent()
+        ? CapabilityPolicy.decideInCluster(pool.profile(), hosts, witnesses)
+        : CapabilityPolicy.decide(pool.kind(), pool.profile(), hosts, witnesses);
   }
 
   private static int count(List<MemberRow> members, MemberRow.Role role) {

@@ -5,6 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.attach.AttachmentErrors;
 import io.varve.engine.internal.attach.AttachmentRows;
+import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.Layers;
@@ -22,21 +23,24 @@ public final class AttachmentGuard {
   private final Context context;
   private final DiskWriters writers;
   private final AttachmentRows rows;
+  private final OwnerRows owners;
 
   public AttachmentGuard(Context context, DiskWriters writers) {
     this.context = context;
     this.writers = writers;
     this.rows = writers.rows();
+    this.owners = new OwnerRows(context, rows);
   }
 
   /// For every operation that changes a disk.
   ///
-  /// @throws BusyException if another host has attached it
+  /// @throws BusyException if another host owns it, or its file is migrating
   public void requireThisHost(Resolver.Found disk) {
     Attachment row = rows.live(disk);
     if (row != null && !rows.isLocal(row)) {
       throw AttachmentErrors.otherHost(row);
     }
+    owners.requireChangeable(disk);
   }
 
   /// For an operation that changes a disk's content or size, or deletes it.
@@ -69,10 +73,10 @@ public final class AttachmentGuard {
 
   /// The disk's attachment, after its server has finished closing disks.
   private @Nullable Attachment settled(Resolver.Found disk) throws IOException {
+    requireThisHost(disk);
     if (rows.live(disk) == null) {
       return null;
     }
-    requireThisHost(disk);
     writers.statuses(disk.site().row().id());
     EngineCall.expireReads();
     return rows.live(disk);

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.service;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.vm.RecordedDisk;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Host;
+import io.varve.engine.shared.Owners;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The owners of disks, for the dispatcher, migrations and takeovers.
+final class OwnersImpl implements Owners {
+
+  private final EngineComponents parts;
+  private final OwnerRows rows;
+
+  OwnersImpl(EngineComponents parts) {
+    this.parts = parts;
+    this.rows = new OwnerRows(parts.context(), parts.runners().writers().rows());
+  }
+
+  @Override
+  public Host self() {
+    return rows.self();
+  }
+
+  @Override
+  public @Nullable DiskOwner of(DiskAddress disk) {
+    return Problems.guard(() -> EngineCall.asOneLook(() -> rows.of(parts.resolver().disk(disk))))
+        .orElse(null);
+  }
+
+  @Override
+  public List<DiskOwner> list() {
+    return Problems.guard(() ->
+        parts
+            .context()
+            .read(tx ->
+                tx.pools().stream().flatMap(pool -> rows.all(tx, pool.id()).stream()).toList()));
+  }
+
+  @Override
+  public List<DiskOwner> ofVm(String vm) {
+    return Problems.guard(() ->
+        EngineCall.asOneLook(() -> {
+          List<UUID> disks =
+              parts.runners().registry().requireListed(vm).recordedDisks().stream()
+                  .filter(disk -> !disk.address().contains("@"))
+                  .map(RecordedDisk::id)
+                  .filter(Objects::nonNull)
+                  .toList();
+          return parts
+              .context()
+              .read(tx ->
+                  disks.stream()
+                      .flatMap(
+                          id -> tx.disk(id).flatMap(disk -> rows.of(tx, disk.pool(), id)).stream())
+                      .toList());
+        }));
+  }
+
+  @Override
+  public List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm) {
+    return Problems.guard(
+        () -> rows.claim(disks.stream().map(parts.resolver()::disk).toList(), vm, null));
+  }
+
+  @Override
+  public List<DiskOwner> beginMove(List<DiskAddress> disks, @Nullable String vm, Host target) {
+    boolean begun =
+        disks.stream()
+            .map(this::of)
+            .anyMatch(owner -> owner != null && owner.state() == DiskOwner.State.MOVING);
+    // A disk that is moving already refuses to be locked for a change.
+    return begun
+        ? Problems.guard(
+            () -> rows.claim(disks.stream().map(parts.resolver()::disk).toList(), vm, target))
+        : parts.verbs().onDisks(disks, found -> rows.claim(found, vm, target));
+  }
+
+  @Override
+  public List<DiskOwner> setState(List<DiskOwner> expected, DiskOwner.State state) {
+    return Problems.guard(() -> rows.setState(expected, state));
+  }
+
+  @Override
+  public List<DiskOwner> transfer(List<DiskOwner> expected, Host to, DiskOwner.State state) {
+    return Problems.guard(() -> rows.transfer(expected, to, state));
+  }
+
+  @Override
+  public void release(List<DiskOwner> expected) {
+    Problems.guard(() -> {
+      rows.release(expected);
+      return true;
+    });
+  }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import io.varve.engine.DiskAddress;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The host that runs the operations on a disk.
+///
+/// @param address the disk's current address, with its pool
+/// @param epoch a random value that is replaced whenever the host changes
+/// @param target where the disk is moving; not null exactly in [State#MOVING]
+/// @param vm the registered VM that uses the disk, if the owner has recorded one
+/// @param served the owner's server has attached the disk; otherwise QEMU opens its file
+public record DiskOwner(
+    UUID pool,
+    UUID disk,
+    DiskAddress address,
+    Host host,
+    UUID epoch,
+    State state,
+    @Nullable Host target,
+    @Nullable String vm,
+    boolean served) {
+
+  /// The names are stored in pools.
+  public enum State {
+    /// A guest on the host uses the disk, or waits for it.
+    OPEN,
+    /// As `OPEN`, during a migration to the target.
+    MOVING,
+    /// The host has taken the disk over, and has not finished recovering it.
+    RECOVERING,
+    /// The disk's VM is registered on the host, and is off. This excludes no other host. Requests
+    /// go there if it is alive, so that the VM's definition follows the disk.
+    STOPPED
+  }
+
+  public DiskOwner {
+    if ((state == State.MOVING) != (target != null)) {
+      throw new IllegalArgumentException("an owner in state " + state + " with target " + target);
+    }
+  }
+
+  /// True if no other host may change the disk.
+  public boolean isExclusive() {
+    return state != State.STOPPED;
+  }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Reads and changes the owners of disks. Thread-safe; throws [io.varve.engine.VarveException].
+///
+/// A disk's owner is the host of its owner row, or else the host of its attachment. Each change is
+/// one metadata transaction for each pool. A method that takes [DiskOwner]s compares their epochs
+/// with the current ones, and throws a `BusyException` with `CONFLICT` if one differs.
+public interface Owners {
+
+  /// @param engine from [Varve#open], or a view
+  static Owners of(Varve engine) {
+    return ((SharedPools.Provider) engine).owners();
+  }
+
+  /// This host.
+  Host self();
+
+  /// The owner of a disk, or null if it is at rest.
+  @Nullable DiskOwner of(DiskAddress disk);
+
+  /// The owners of the disks in all pools.
+  List<DiskOwner> list();
+
+  /// The owners of the disks that a VM had when it was last reached, from any host.
+  List<DiskOwner> ofVm(String vm);
+
+  /// Records that a VM on this host uses these disks. A move or recovery in progress is kept.
+  ///
+  /// @throws io.varve.engine.BusyException if another host owns one exclusively
+  List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm);
+
+  /// Begins a migration from this host, after the operations in progress on the disks have ended.
+  /// Until it ends, no operation changes a disk that is not served. It may be repeated.
+  ///
+  /// @throws io.varve.engine.BusyException if another host owns a disk, or it is moving elsewhere
+  List<DiskOwner> beginMove(List<DiskAddress> disks, @Nullable String vm, Host target);
+
+  /// Changes the state and keeps the epoch. `OPEN` aborts a move or ends a recovery.
+  List<DiskOwner> setState(List<DiskOwner> expected, DiskOwner.State state);
+
+  /// Gives disks to a host, with new epochs. Any host may call it, and it takes no family lock. An
+  /// attachment that the previous owner still has is revoked in the same transaction.
+  List<DiskOwner> transfer(List<DiskOwner> expected, Host to, DiskOwner.State state);
+
+  /// Deletes the owner rows. An attachment stays, and then decides the owner.
+  void release(List<DiskOwner> expected);
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import io.varve.engine.Varve;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+
+/// Marks pools as belonging to a cluster. Only its members may change such a pool. Thread-safe;
+/// throws [io.varve.engine.VarveException].
+public interface SharedPools {
+
+  /// @param engine from [Varve#open], or a view
+  static SharedPools of(Varve engine) {
+    return ((Provider) engine).sharedPools();
+  }
+
+  /// Implemented by the engine.
+  interface Provider {
+    SharedPools sharedPools();
+
+    Owners owners();
+  }
+
+  /// A shared pool in this home's catalog.
+  ///
+  /// @param path where this host has mounted it
+  record SharedPool(UUID id, String name, Path path, UUID cluster) {}
+
+  /// The shared pools of this home, by their last known rows.
+  List<SharedPool> list();
+
+  /// Makes a pool shared by this home's cluster. It may be repeated.
+  ///
+  /// @throws io.varve.engine.RefusedException if this home is in no cluster, or the pool is on
+  ///   external storage or belongs to another cluster
+  SharedPool share(String pool);
+
+  /// Takes a pool out of its cluster. Any host may call it, because the cluster may be gone.
+  ///
+  /// @throws io.varve.engine.BusyException if another host owns one of its disks
+  void unshare(String pool);
+
+  /// Replaces the members by which [io.varve.engine.policy.CapabilityPolicy] judges a shared pool.
+  /// Writes nothing if they are unchanged.
+  void setMembers(UUID pool, Set<String> hosts, Set<String> witnesses);
+}

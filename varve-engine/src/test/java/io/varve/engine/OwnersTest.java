@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.DiskOwner.State;
+import io.varve.engine.shared.Host;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.SharedPools;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Two hosts of a cluster, and one outside it, on one pool.
+class OwnersTest {
+
+  private static final UUID CLUSTER = UUID.randomUUID();
+  private static final DiskAddress DISK = DiskAddress.parse("main/a");
+  private static final DiskHost.Claim CLIENT =
+      new DiskHost.Claim("serve:/s", "nbd", ClientProcess.UNKNOWN);
+
+  @TempDir Path folder;
+  private final List<Varve> engines = new ArrayList<>();
+  private Path root;
+  private Varve first;
+  private Varve second;
+
+  private Varve host(String name, UUID cluster) throws IOException {
+    Path home = Files.createDirectories(folder.resolve(name));
+    Files.writeString(home.resolve(LocalHost.NAME_FILE), name);
+    Files.createDirectories(home.resolve(LocalHost.CLUSTER_FILE).getParent());
+    Files.writeString(home.resolve(LocalHost.CLUSTER_FILE), cluster + "\n");
+    engines.add(Varve.open(EngineConfig.of(home, new MemoryCatalog())));
+    return engines.getLast();
+  }
+
+  @BeforeEach
+  void share() throws IOException {
+    root = folder.resolve("main");
+    first = host("h1", CLUSTER);
+    second = host("h2", CLUSTER);
+    first.pools().create(PoolSpec.virtual("main", root));
+    first.disks().create("main", "a", DiskSpec.of(1 << 20));
+    SharedPools.of(first).share("main");
+    second.pools().rescan(root);
+  }
+
+  @AfterEach
+  void close() {
+    engines.forEach(Varve::close);
+  }
+
+  private static void snapshot(Varve host, String name) {
+    host.snapshots().create(DISK, name, SnapshotKindChoice.AUTO);
+  }
+
+  @Test
+  void aClaimExcludesOtherHostsUntilItsVmStops() {
+    List<DiskOwner> claimed = Owners.of(first).claim(List.of(DISK), "web");
+
+    assertThat(Owners.of(second).list()).isEqualTo(claimed);
+    for (Runnable change :
+        List.<Runnable>of(
+            () -> snapshot(second, "s"),
+            () -> Owners.of(second).claim(List.of(DISK), "web"),
+            () -> DiskHost.of(second).open(DISK, CLIENT),
+            () -> second.data().open(DISK, true),
+            () -> SharedPools.of(second).unshare("main"))) {
+      assertThatThrownBy(change::run).isInstanceOf(BusyException.class).hasMessageContaining("h1");
+    }
+    snapshot(first, "own");
+
+    Owners.of(first).setState(claimed, State.STOPPED);
+    snapshot(second, "s");
+    assertThat(Owners.of(second).claim(List.of(DISK), "web").getFirst().epoch())
+        .isNotEqualTo(claimed.getFirst().epoch());
+  }
+
+  @Test
+  void aMovingFileIsNotChangedAndItsEpochWorksOnce() {
+    Host target = Owners.of(second).self();
+    List<DiskOwner> moving = Owners.of(first).beginMove(List.of(DISK), "web", target);
+
+    assertThat(Owners.of(first).beginMove(List.of(DISK), "web", target)).isEqualTo(moving);
+    assertThatThrownBy(() -> snapshot(first, "s")).hasMessageContaining("migrating to host 'h2'");
+    Owners.of(first).transfer(moving, target, State.OPEN);
+    assertThatThrownBy(() -> Owners.of(first).setState(moving, State.OPEN))
+        .isInstanceOfSatisfying(
+            BusyException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.CONFLICT));
+    snapshot(second, "s");
+  }
+
+  @Test
+  void aTransferRevokesTheAttachmentOfThePreviousOwner() {
+    DiskHost.of(first).open(DISK, CLIENT).close();
+    DiskOwner served = Owners.of(second).of(DISK);
+    assertThat(served.served()).isTrue();
+    assertThat(served.host().name()).isEqualTo("h1");
+
+    Owners.of(second).transfer(List.of(served), Owners.of(second).self(), State.RECOVERING);
+
+    assertThat(Attachments.of(first).isAttached(DISK)).isFalse();
+    assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
+  }
+
+  @Test
+  void aHostOutsideTheClusterOnlyReadsAlsoAfterTheLogIsRebuilt() throws IOException {
+    Files.delete(root.resolve("varve-books"));
+    Varve fresh = host("h3", CLUSTER);
+    fresh.pools().rescan(root);
+    Varve outsider = host("h4", UUID.randomUUID());
+    outsider.pools().rescan(root);
+
+    assertThat(outsider.disks().list("main")).hasSize(1);
+    assertThatThrownBy(() -> snapshot(outsider, "s")).hasMessageContaining("not a member");
+    assertThatThrownBy(() -> SharedPools.of(outsider).share("main"))
+        .isInstanceOf(RefusedException.class);
+    assertThat(root.resolve("varve-pool.json")).content().contains("\"varve-pool\": 4");
+
+    SharedPools.of(outsider).unshare("main");
+    snapshot(outsider, "s");
+    assertThat(root.resolve("varve-pool.json")).content().contains("\"varve-pool\": 3");
+  }
+
+  @Test
+  void theRealMembersDecideAndCannotBeDeclared() {
+    UUID pool = SharedPools.of(first).list().getFirst().id();
+    SharedPools.of(first).setMembers(pool, Set.of("h1", "h2"), Set.of());
+
+    assertThatThrownBy(() -> first.snapshots().create(DISK, "s", SnapshotKindChoice.STORAGE))
+        .hasMessageContaining("two hosts")
+        .hasMessageContaining("varve cluster token");
+    assertThatThrownBy(() -> first.pools().addWitness("main", "invented"))
+        .isInstanceOf(RefusedException.class);
+
+    SharedPools.of(second).setMembers(pool, Set.of("h1", "h2"), Set.of("w"));
+    first.snapshots().create(DISK, "s", SnapshotKindChoice.STORAGE);
+  }
+}
