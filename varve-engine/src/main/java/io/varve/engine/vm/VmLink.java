@@ -37,6 +37,15 @@ public interface VmLink {
     return List.of();
   }
 
+  /// Creates the VM at an address from a stored definition.
+  ///
+  /// @param where an address without scheme and colon; that VM need not exist
+  /// @throws VmException unless [#storesDefinitions]
+  default VmFactory factory(String where) throws VmException {
+    throw new VmException(
+        "Varve cannot create VMs of kind '" + scheme() + "'", "Start the VM yourself.");
+  }
+
   /// Addresses (`scheme:where`) by which a process that holds a disk may be reached, as far as the
   /// process itself tells. For messages; none in doubt.
   List<String> addressesOf(long process);

@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.w3c.dom.Element;
@@ -57,12 +56,7 @@ final class DefinedFiles {
           .map(Path::of);
     }
     String id = Xml.child(domain, "uuid").map(Element::getTextContent).orElse("none").strip();
-    String version = backend.get().getAttribute("version").equals("1.2") ? "tpm1.2" : "tpm2";
-    String home = Objects.requireNonNullElse(System.getenv("HOME"), "/");
-    String settings =
-        Objects.requireNonNullElse(System.getenv("XDG_CONFIG_HOME"), home + "/.config");
-    // Of the system's libvirt, and of a user's own.
-    return Stream.of("/var/lib/libvirt/swtpm", settings + "/libvirt/qemu/swtpm")
-        .map(folder -> Path.of(folder, id, version));
+    return Stream.of(StateFolders.SYSTEM, StateFolders.session())
+        .map(folders -> folders.tpm(id, backend.get().getAttribute("version")));
   }
 }

@@ -4,6 +4,7 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmLink;
 import io.varve.ffi.libvirt.LibvirtConnection;
@@ -56,7 +57,7 @@ public final class LibvirtLink implements VmLink {
     }
   }
 
-  private static LibvirtDomain lookUp(LibvirtConnection connection, DomainAddress address)
+  static LibvirtDomain lookUp(LibvirtConnection connection, DomainAddress address)
       throws LibvirtException {
     if (address.isUuid()) {
       try {
@@ -89,6 +90,13 @@ public final class LibvirtLink implements VmLink {
     } catch (LibvirtException e) {
       throw new VmException("cannot list libvirt's domains: " + e.getMessage(), Refusal.cure(e), e);
     }
+  }
+
+  @Override
+  public VmFactory factory(String where) throws VmException {
+    DomainAddress address = DomainAddress.parse(where);
+    Daemon daemon = daemon(address);
+    return new DomainFactory(address, daemon, () -> open(daemon));
   }
 
   private Daemon daemon(DomainAddress address) {

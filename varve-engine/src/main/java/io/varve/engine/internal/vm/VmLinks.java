@@ -5,6 +5,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmLink;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,7 +14,7 @@ import java.util.ServiceLoader;
 import java.util.stream.Stream;
 
 /// The drivers at hand; looked for when a verb first needs one.
-final class VmLinks {
+public final class VmLinks {
   private VmLinks() {}
 
   private static final class Found {
@@ -56,6 +57,11 @@ final class VmLinks {
   /// See [VmLink#ids].
   static List<String> ids(String address) throws VmException {
     return of(address).ids(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// Creates the VM at an address such as `libvirt:shop`. See [VmLink#factory].
+  public static VmFactory factory(String address) throws VmException {
+    return of(address).factory(address.substring(address.indexOf(':') + 1));
   }
 
   static RunningVm connect(String address) throws VmException {

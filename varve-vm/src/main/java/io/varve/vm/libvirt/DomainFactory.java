@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
+import io.varve.engine.vm.VmFile;
+import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtDomain;
+import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.ffi.libvirt.LibvirtState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/// Defines and starts the domain of one address.
+final class DomainFactory implements VmFactory {
+  /// Opens a connection to the daemon.
+  interface Connector {
+    LibvirtConnection open() throws VmException;
+  }
+
+  private interface Call<T> {
+    T run(LibvirtConnection connection) throws IOException, LibvirtException;
+  }
+
+  private final DomainAddress address;
+  private final Daemon daemon;
+  private final Connector connector;
+  private final StateFolders folders;
+
+  DomainFactory(DomainAddress address, Daemon daemon, Connector connector) {
+    this.address = address;
+    this.daemon = daemon;
+    this.connector = connector;
+    this.folders = StateFolders.of(address.uri());
+  }
+
+  @Override
+  public List<VmCloneChange> preview(NewVm vm) throws VmException {
+    return call("define", connection -> build(connection, vm).changes());
+  }
+
+  @Override
+  public List<VmCloneChange> define(NewVm vm) throws VmException {
+    return call(
+        "define",
+        connection -> {
+          DomainBuilder builder = build(connection, vm);
+          for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
+            StateFolders.install(copy.getValue(), copy.getKey());
+          }
+          connection.define(builder.definition().xml());
+          return builder.changes();
+        });
+  }
+
+  @Override
+  public void start() throws VmException {
+    call(
+        "start",
+        connection -> {
+          try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
+            if (domain.state() == LibvirtState.SHUTOFF) {
+              domain.start();
+            }
+            return true;
+          }
+        });
+  }
+
+  /// The domain that the address names now.
+  private record Existing(String name, String uuid, boolean running, List<VmFile> files) {}
+
+  private Optional<Existing> existing(LibvirtConnection connection) throws LibvirtException {
+    try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
+      return Optional.of(
+          new Existing(
+              domain.name(),
+              domain.uuid(),
+              domain.state() != LibvirtState.SHUTOFF || domain.hasManagedSave(),
+              Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE)).files()));
+    } catch (LibvirtException e) {
+      if (e.code() != LibvirtException.NO_DOMAIN) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private DomainBuilder build(LibvirtConnection connection, NewVm vm)
+      throws IOException, LibvirtException {
+    Optional<Existing> existing = existing(connection);
+    if (existing.isPresent() && !vm.replace()) {
+      throw new VmException(
+          "libvirt already has a domain '" + address.domain() + "'",
+          "Choose another name, or remove it: " + address.virsh("undefine --nvram"));
+    }
+    DomainBuilder builder = new DomainBuilder(vm);
+    String name = existing.map(Existing::name).orElse(address.domain());
+    String uuid = existing.isPresent() ? existing.get().uuid() : freeUuid(connection, builder);
+    builder.identify(name, uuid);
+    builder.firmware(
+        vm.trusted() ? List.of() : FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
+        existing.stream()
+            .flatMap(domain -> domain.files().stream())
+            .filter(file -> file.name().equals("uefi-vars"))
+            .map(VmFile::file)
+            .findFirst()
+            .orElse(folders.nvram().resolve(name + "_VARS.fd")));
+    builder.tpm(folders, uuid);
+    if (!builder.copies().isEmpty() && existing.filter(Existing::running).isPresent()) {
+      throw new VmException(
+          "domain '" + name + "' is using its UEFI variables or TPM state",
+          "Shut it down first: " + address.virsh("shutdown"));
+    }
+    requirePlaces(builder, existing.isPresent());
+    return builder;
+  }
+
+  private static String freeUuid(LibvirtConnection connection, DomainBuilder builder)
+      throws LibvirtException {
+    Optional<String> original = builder.originalUuid();
+    if (original.isPresent()) {
+      if (!connection.domainUuids().contains(original.get())) {
+        return original.get();
+      }
+      builder.renewAddresses();
+    }
+    return UUID.randomUUID().toString();
+  }
+
+  /// @param own true if files that are already there belong to the domain that is redefined
+  private void requirePlaces(DomainBuilder builder, boolean own) throws IOException {
+    if (!builder.copies().isEmpty() && !folders.exist()) {
+      throw new VmException(
+          "libvirt's directory " + folders.nvram().resolveSibling("") + " does not exist",
+          "Run Varve as the user of this libvirt daemon, with the same XDG_CONFIG_HOME.");
+    }
+    for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
+      if (!own
+          && Files.exists(copy.getKey())
+          && Files.mismatch(copy.getKey(), copy.getValue()) >= 0) {
+        throw new VmException(
+            copy.getKey() + " already exists, with other contents",
+            "Move it away if no domain uses it, and run the command again.");
+      }
+    }
+  }
+
+  private <T> T call(String action, Call<T> call) throws VmException {
+    LibvirtConnection connection = connector.open();
+    try {
+      return daemon.answer(() -> {
+        try (connection) {
+          return call.run(connection);
+        } catch (VmException e) {
+          throw e;
+        } catch (IOException e) {
+          throw new VmException(
+              "cannot store the UEFI variables or TPM state of '%s': %s"
+                  .formatted(address.domain(), e),
+              "Run Varve as root, or as the user of a session daemon.",
+              e);
+        }
+      });
+    } catch (LibvirtException e) {
+      throw new VmException(
+          "libvirt cannot %s '%s': %s".formatted(action, address.domain(), e.getMessage()),
+          Refusal.cure(e),
+          e);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmCloneChange.Kind;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.w3c.dom.Element;
+
+/// Chooses the firmware for an untrusted definition. The path in that definition only selects one
+/// of this host's descriptors.
+///
+/// @param installed in order of preference
+/// @param changes receives what differs from the definition
+record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes) {
+  private static final int QCOW2_MAGIC = 0x514649fb;
+  private static final long EXTERNAL_DATA_FILE = 4;
+
+  /// Adds the firmware of `original` to `domain`, without the path of its variables.
+  ///
+  /// @param variables the UEFI variables that the domain should get, if any
+  /// @return true if the firmware can use them
+  boolean choose(Element original, Element domain, @Nullable Path variables) throws IOException {
+    Optional<Element> before = Xml.child(original, "os");
+    Optional<Element> loader = before.flatMap(os -> Xml.child(os, "loader"));
+    String path = loader.map(each -> each.getTextContent().strip()).orElse("");
+    boolean uefi =
+        before.filter(os -> os.getAttribute("firmware").equals("efi")).isPresent()
+            || loader.filter(each -> each.getAttribute("type").equals("pflash")).isPresent();
+    if (!uefi) {
+      if (!path.isEmpty()) {
+        changed("loader " + path, "the default BIOS instead");
+      }
+      return false;
+    }
+    Element os = Xml.child(domain, "os").orElseGet(() -> Xml.add(domain, "os"));
+    Optional<Boolean> secure = secureBoot(before.orElseThrow());
+    List<FirmwareDescriptor> candidates =
+        new ArrayList<>(
+            installed.stream().filter(each -> each.code().toString().equals(path)).toList());
+    if (variables != null) {
+      Element type = Xml.child(os, "type").orElse(os);
+      installed.stream()
+          .filter(each -> each.supports(type.getAttribute("arch"), type.getAttribute("machine")))
+          .filter(each -> secure.orElse(each.secure()) == each.secure())
+          .forEach(candidates::add);
+    }
+    for (FirmwareDescriptor firmware : candidates) {
+      if (variables == null || fits(variables, firmware)) {
+        if (!path.isEmpty() && !firmware.code().toString().equals(path)) {
+          changed("loader " + path, firmware.code() + " instead");
+        }
+        use(firmware, os, domain);
+        return true;
+      }
+    }
+    os.setAttribute("firmware", "efi");
+    secure.ifPresent(on -> {
+      Element feature = Xml.add(Xml.add(os, "firmware"), "feature");
+      feature.setAttribute("name", "secure-boot");
+      feature.setAttribute("enabled", on ? "yes" : "no");
+    });
+    if (!path.isEmpty()) {
+      changed("loader " + path, "libvirt chooses the firmware");
+    }
+    return false;
+  }
+
+  /// Empty if the definition leaves it to libvirt.
+  private static Optional<Boolean> secureBoot(Element os) {
+    Stream<String> feature =
+        Xml.descendants(os, "firmware", "feature").stream()
+            .filter(each -> each.getAttribute("name").equals("secure-boot"))
+            .map(each -> each.getAttribute("enabled"));
+    Stream<String> loader =
+        Xml.children(os, "loader").stream()
+            .filter(each -> each.hasAttribute("secure") || !each.getTextContent().isBlank())
+            .map(each -> each.getAttribute("secure"));
+    return Stream.concat(feature, loader).findFirst().map("yes"::equals);
+  }
+
+  /// The layout of raw variables depends on the build, which their size identifies. Variables in
+  /// qcow2 must not name another file, which QEMU would open.
+  private static boolean fits(Path variables, FirmwareDescriptor firmware) throws IOException {
+    if (!Files.exists(firmware.template())) {
+      return false;
+    }
+    if (firmware.format().equals("raw")) {
+      return Files.size(variables) == Files.size(firmware.template());
+    }
+    try (InputStream in = Files.newInputStream(variables)) {
+      ByteBuffer header = ByteBuffer.wrap(in.readNBytes(80));
+      return header.limit() == 80
+          && header.getInt(0) == QCOW2_MAGIC
+          && header.getInt(4) == 3
+          && header.getLong(8) == 0
+          && (header.getLong(72) & EXTERNAL_DATA_FILE) == 0;
+    }
+  }
+
+  private static void use(FirmwareDescriptor firmware, Element os, Element domain) {
+    Element loader = Xml.add(os, "loader");
+    loader.setAttribute("type", "pflash");
+    loader.setAttribute("readonly", "yes");
+    loader.setTextContent(firmware.code().toString());
+    Element nvram = Xml.add(os, "nvram");
+    nvram.setAttribute("template", firmware.template().toString());
+    if (!firmware.format().equals("raw")) {
+      loader.setAttribute("format", firmware.format());
+      nvram.setAttribute("format", firmware.format());
+    }
+    if (firmware.secure()) {
+      loader.setAttribute("secure", "yes");
+      Element features = Xml.child(domain, "features").orElseGet(() -> Xml.add(domain, "features"));
+      Xml.child(features, "smm")
+          .orElseGet(() -> Xml.add(features, "smm"))
+          .setAttribute("state", "on");
+    }
+  }
+
+  private void changed(String item, String detail) {
+    changes.add(new VmCloneChange(Kind.CHANGED, AllowList.printable(item), detail));
+  }
+}

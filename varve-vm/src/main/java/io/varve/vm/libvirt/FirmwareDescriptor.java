@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.vm.VmException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
+
+/// A UEFI firmware that this host's distribution or administrator has installed, as described by
+/// QEMU's `docs/interop/firmware.json`.
+///
+/// @param template the initial UEFI variables
+/// @param format of the code and of the variables: `raw` or `qcow2`
+/// @param secure true if it needs SMM, as firmware with Secure Boot does on x86
+/// @param machines globs of `ARCHITECTURE/MACHINE`
+record FirmwareDescriptor(
+    Path code, Path template, String format, boolean secure, List<String> machines) {
+  static final List<Path> FOLDERS =
+      List.of(Path.of("/usr/share/qemu/firmware"), Path.of("/etc/qemu/firmware"));
+
+  /// In libvirt's order of preference. A file replaces one of the same name in an earlier folder.
+  static List<FirmwareDescriptor> read(List<Path> folders) throws VmException {
+    Map<Path, Path> files = new TreeMap<>();
+    List<FirmwareDescriptor> found = new ArrayList<>();
+    try {
+      for (Path folder : folders.stream().filter(Files::isDirectory).toList()) {
+        try (var entries = Files.newDirectoryStream(folder, "*.json")) {
+          entries.forEach(file -> files.put(file.getFileName(), file));
+        }
+      }
+      for (Path file : files.values()) {
+        parse(Files.readString(file)).ifPresent(found::add);
+      }
+      return found;
+    } catch (IOException | JacksonException e) {
+      throw new VmException(
+          "cannot read the firmware descriptors in " + folders + ": " + e.getMessage(),
+          "Reinstall the firmware package (ovmf or edk2-ovmf).",
+          e);
+    }
+  }
+
+  private static Optional<FirmwareDescriptor> parse(String json) {
+    Map<String, String> values = new LinkedHashMap<>();
+    try (JsonParser parser = new JsonFactory().createParser(ObjectReadContext.empty(), json)) {
+      for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+        if (token == JsonToken.VALUE_STRING) {
+          values.put(parser.streamReadContext().pathAsPointer().toString(), parser.getString());
+        }
+      }
+    }
+    String code = values.get("/mapping/executable/filename");
+    String template = values.get("/mapping/nvram-template/filename");
+    if (code == null || template == null) {
+      return Optional.empty();
+    }
+    List<String> machines = new ArrayList<>();
+    values.forEach((key, machine) -> {
+      if (key.matches("/targets/\\d+/machines/\\d+")) {
+        machines.add(values.get(key.replaceFirst("machines.*", "architecture")) + "/" + machine);
+      }
+    });
+    return Optional.of(
+        new FirmwareDescriptor(
+            Path.of(code),
+            Path.of(template),
+            values.getOrDefault("/mapping/executable/format", "raw"),
+            values.containsValue("requires-smm"),
+            machines));
+  }
+
+  boolean supports(String architecture, String machine) {
+    String target = architecture + "/" + machine;
+    return machines.stream()
+        .anyMatch(glob ->
+            glob.endsWith("*")
+                ? target.startsWith(glob.substring(0, glob.length() - 1))
+                : target.equals(glob));
+  }
+}
