@@ -44,6 +44,8 @@ module io.varve.ops {
   exports io.varve.ops.pool to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.snapshot to
+      io.varve.cli;
   exports io.varve.ops.system to
       io.varve.cli,
       io.varve.server;

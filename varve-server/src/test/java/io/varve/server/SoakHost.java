@@ -137,8 +137,7 @@ final class SoakHost implements Closeable {
   /// Loses what the page cache holds, and the redo logs. The server must have been killed.
   void cutPower() throws IOException {
     run("xfs_io", "-x", "-c", "shutdown", xfs.root().toString());
-    homes.forEach(Varve::close);
-    assertThat(openFiles()).as("files that closed engines still have open").isEmpty();
+    closeHomes();
     xfs.close();
     run("mount", "-o", "loop", folder.resolve("xfs.img").toString(), xfs.root().toString());
     deleteLogs();
@@ -150,7 +149,12 @@ final class SoakHost implements Closeable {
     openHomes();
   }
 
-  /// The files on the pool's file system that this process has open.
+  private void closeHomes() throws IOException {
+    homes.forEach(Varve::close);
+    assertThat(openFiles()).as("files that closed engines still have open").isEmpty();
+  }
+
+  /// The files of the pool that this process has open.
   private List<Path> openFiles() throws IOException {
     List<Path> open = new ArrayList<>();
     try (var descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
@@ -162,7 +166,7 @@ final class SoakHost implements Closeable {
         }
       }
     }
-    return open.stream().filter(file -> file.startsWith(xfs.root())).toList();
+    return open.stream().filter(file -> file.startsWith(pool)).toList();
   }
 
   /// The kernel keeps its boot id, so the one in the header changes instead.
@@ -203,7 +207,7 @@ final class SoakHost implements Closeable {
   public void close() throws IOException {
     try (ScratchFileSystem _ = xfs) {
       server.kill();
-      homes.forEach(Varve::close);
+      closeHomes();
       deleteLogs();
       run("rm", "-r", sockets.toString());
     }
