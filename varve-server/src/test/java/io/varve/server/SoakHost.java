@@ -8,6 +8,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.testkit.OpenFiles;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
 import java.io.Closeable;
@@ -15,7 +16,6 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -151,22 +151,7 @@ final class SoakHost implements Closeable {
 
   private void closeHomes() throws IOException {
     homes.forEach(Varve::close);
-    assertThat(openFiles()).as("files that closed engines still have open").isEmpty();
-  }
-
-  /// The files of the pool that this process has open.
-  private List<Path> openFiles() throws IOException {
-    List<Path> open = new ArrayList<>();
-    try (var descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
-      for (Path descriptor : descriptors) {
-        try {
-          open.add(Files.readSymbolicLink(descriptor));
-        } catch (NoSuchFileException _) {
-          // Another thread has just closed it.
-        }
-      }
-    }
-    return open.stream().filter(file -> file.startsWith(pool)).toList();
+    assertThat(OpenFiles.below(pool)).as("files that closed engines still have open").isEmpty();
   }
 
   /// The kernel keeps its boot id, so the one in the header changes instead.

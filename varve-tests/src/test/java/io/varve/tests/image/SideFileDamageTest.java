@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.chain.map.FrozenMap;
 import io.varve.image.chain.side.FamilyMap;
 import io.varve.image.chain.side.FamilyMapWriter;
+import io.varve.testkit.OpenFiles;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import io.varve.tests.image.FrozenTree.Node;
@@ -89,6 +90,15 @@ class SideFileDamageTest {
       keep(newest);
       assertThat(known(newest)).describedAs("mended from %d bytes", cut).isEqualTo(8);
     }
+  }
+
+  @SeededTest(1)
+  void aDamagedHeaderLeavesNoFileOpen(RandomGenerator seeded) throws IOException {
+    make(seeded);
+    Files.write(records, new byte[RECORD]);
+    assertThat(family.find(newest.id)).isNull();
+    assertThat(family.look(newest.id)).isNull();
+    assertThat(OpenFiles.below(folder)).isEmpty();
   }
 
   @SeededTest(2)

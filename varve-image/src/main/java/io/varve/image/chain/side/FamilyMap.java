@@ -113,7 +113,8 @@ public final class FamilyMap implements FrozenSource {
     if (records == null) {
       return null;
     }
-    try (RecordLog log = RecordLog.open(records, family)) {
+    try (records) {
+      RecordLog log = RecordLog.open(records, family);
       LayerRecord top = log.slots().find(newest);
       return top == null ? null : log.slots().chain(top);
     }
@@ -124,7 +125,8 @@ public final class FamilyMap implements FrozenSource {
     if (records == null) {
       return null;
     }
-    try (RecordLog log = RecordLog.open(records, family)) {
+    try (records) {
+      RecordLog log = RecordLog.open(records, family);
       LayerRecord top = log.slots().find(newest);
       List<LayerRecord> chain = top == null ? null : log.slots().chain(top);
       if (top == null || chain == null || !top.hasTree()) {
