@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
@@ -101,7 +102,8 @@ final class AttachmentMonitor {
         return;
       }
       if (!e.reason().equals(logged.put(row.epoch(), e.reason()))) {
-        log.accept("cannot reopen %s for its clients: %s".formatted(row.export(), e.reason()));
+        String state = e instanceof BusyException ? "waiting to" : "cannot";
+        log.accept("%s reopen %s for its clients: %s".formatted(state, row.export(), e.reason()));
       }
       Set<ClientProcess> awaited = new HashSet<>(row.clients());
       awaited.removeAll(exited(row));
