@@ -84,7 +84,7 @@ public interface Snapshots {
   /// take one group, and the figures of different groups add up. The addresses that are returned
   /// name their pools and have no duplicates.
   default List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "group related snapshots");
   }
 
   /// Keeps a storage snapshot from being deleted, by itself or with its disk, until it is released.

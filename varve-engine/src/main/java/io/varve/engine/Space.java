@@ -54,6 +54,6 @@ public interface Space {
   /// @param limit the most layers to return
   default AddressMap map(
       DiskAddress source, long offset, long length, int buckets, int skip, int limit) {
-    throw new UnsupportedOperationException();
+    throw Unsupported.by(this, "map the addresses of a disk");
   }
 }

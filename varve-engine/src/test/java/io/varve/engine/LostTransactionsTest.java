@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -85,6 +86,19 @@ class LostTransactionsTest {
       varve.snapshots().release(at("d@kept"));
       varve.snapshots().delete(at("d@kept"));
     }
+  }
+
+  @Test
+  void anUnreadableCopyIsReported() throws IOException {
+    UUID pool = bed.config.catalog().inTransaction(CatalogTx::pools).getFirst().id();
+    bed.close();
+    Path copy = bed.config.home().resolve("books").resolve(pool.toString());
+    Files.delete(copy);
+    Files.createSymbolicLink(copy, copy);
+    try (Varve varve = open(bed.config)) {
+      assertThat(varve.snapshots().list(at("d"))).hasSize(1);
+    }
+    assertThat(warnings).singleElement().asString().contains("lost transactions", copy.toString());
   }
 
   /// Nothing but the log records a pool's members.

@@ -12,15 +12,18 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolKind;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// The home's copy of one pool's log, `books/<pool id>`. It supplies the rows while the pool is
 /// unavailable, seeds a rescan after damage, and proves which transactions the log once contained.
 ///
-/// It is not flushed. A copy that is missing or cannot be read counts as none.
+/// It is not flushed. A copy that is missing or damaged counts as none; an I/O error is reported.
 final class LogCache {
   private final PoolRow pool;
   private final Path copy;
@@ -31,7 +34,11 @@ final class LogCache {
   /// The names for shell completion (`answers.sh` in varve-cli).
   private final Path names;
 
-  LogCache(Path home, PoolRow pool) {
+  private final Consumer<String> warnings;
+  private final AtomicBoolean warned = new AtomicBoolean();
+
+  LogCache(Path home, PoolRow pool, Consumer<String> warnings) {
+    this.warnings = warnings;
     this.pool = pool;
     this.copy = home.resolve("books").resolve(pool.id().toString());
     this.names = copy.resolveSibling(pool.id() + ".names");
@@ -59,7 +66,8 @@ final class LogCache {
   CommitLine lastCommit() {
     try (LogFile file = LogFile.open(copy, false)) {
       return file.lastCommit();
-    } catch (IOException _) {
+    } catch (IOException e) {
+      report(e);
       return CommitLine.NONE;
     }
   }
@@ -67,8 +75,18 @@ final class LogCache {
   @Nullable LogState read() {
     try {
       return new LogFormat(copy, pool.id()).decode(null, LogFile.read(copy, null), _ -> {});
-    } catch (IOException _) {
+    } catch (IOException e) {
+      report(e);
       return null;
+    }
+  }
+
+  private void report(IOException e) {
+    boolean expected = e instanceof NoSuchFileException || e instanceof DamagedLogException;
+    if (!expected && !warned.getAndSet(true)) {
+      warnings.accept(
+          "pool '%s' cannot be checked for lost transactions: %s. Make that file readable, or delete it."
+              .formatted(pool.name(), Problems.reason(e)));
     }
   }
 

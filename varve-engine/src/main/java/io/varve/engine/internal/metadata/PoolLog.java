@@ -84,7 +84,7 @@ final class PoolLog {
     this.format = new LogFormat(path, pool);
     this.config = config;
     this.locks = locks;
-    this.cache = new LogCache(config.home(), site.row());
+    this.cache = new LogCache(config.home(), site.row(), config.progress()::warning);
     this.io = new BoundedIo(site);
     this.hosts = new HostAdmission(site, config.home());
     this.acknowledged = cache.lastCommit();

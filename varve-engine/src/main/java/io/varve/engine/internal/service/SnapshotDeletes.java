@@ -23,6 +23,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -150,12 +151,13 @@ final class SnapshotDeletes {
     return preview.withInside(names, bytes, canPunch(image));
   }
 
-  private static boolean canPunch(Path image) {
-    // A user who may not write to it cannot punch; nothing is written here.
+  private static boolean canPunch(Path image) throws IOException {
+    if (!Files.isWritable(image)) {
+      return false;
+    }
+    // Nothing is written here.
     try (FileStorage file = Fence.openForWriting(image, LockMode.NONE)) {
       return file.capabilities().punch();
-    } catch (IOException _) {
-      return false;
     }
   }
 
