@@ -5,14 +5,14 @@ import { sentence } from "../format/units";
 import { ActionButton } from "../ui/dialogs";
 import { perform } from "../ui/notices";
 
-type Verb = "run" | "pause" | "resume" | "cancel";
+type Action = "run" | "pause" | "resume" | "cancel";
 
-async function control(job: string, verb: Verb) {
+async function control(job: string, action: Action) {
   const params = { path: { job } };
   const { jobs, warnings = [] } = await result(
-    verb === "cancel"
+    action === "cancel"
       ? api.DELETE("/jobs/{job}", { params })
-      : api.POST(`/jobs/{job}/${verb}`, { params }),
+      : api.POST(`/jobs/{job}/${action}`, { params }),
   );
   return {
     text: jobs.map((each) => `The ${each.kind} of ${each.subject} is ${each.state}.`).join(" "),
@@ -20,13 +20,13 @@ async function control(job: string, verb: Verb) {
   };
 }
 
-export function JobButton({ job, verb }: { job: string; verb: Verb }) {
+export function JobButton({ job, action }: { job: string; action: Action }) {
   return (
     <ActionButton
-      command={command(`job ${verb}`, job.slice(0, 8))}
-      onClick={() => perform(() => control(job, verb))}
+      command={command(`job ${action}`, job.slice(0, 8))}
+      onClick={() => perform(() => control(job, action))}
     >
-      {sentence(verb)}
+      {sentence(action)}
     </ActionButton>
   );
 }

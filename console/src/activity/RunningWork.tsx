@@ -79,13 +79,13 @@ function JobWork({ job }: { job: Schemas["Job"] }) {
       notes={notes}
     >
       {["queued", "waiting", "blocked"].includes(job.state) && (
-        <JobButton job={job.id} verb="run" />
+        <JobButton job={job.id} action="run" />
       )}
       <JobButton
         job={job.id}
-        verb={job.state === "paused" || job.state === "failed" ? "resume" : "pause"}
+        action={job.state === "paused" || job.state === "failed" ? "resume" : "pause"}
       />
-      <JobButton job={job.id} verb="cancel" />
+      <JobButton job={job.id} action="cancel" />
     </Work>
   );
 }

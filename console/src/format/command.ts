@@ -7,9 +7,9 @@ function quote(word: string): string {
 }
 
 /** A `varve` command line that is safe to paste into a shell. Empty words are left out. */
-export function command(verb: string, ...words: (Word | Word[])[]): string {
+export function command(name: string, ...words: (Word | Word[])[]): string {
   const given = words.flat().filter((word): word is string => Boolean(word));
-  return ["varve", verb, ...given.map(quote)].join(" ");
+  return ["varve", name, ...given.map(quote)].join(" ");
 }
 
 /** An option with its value, or nothing if there is no value. */

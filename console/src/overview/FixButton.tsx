@@ -52,9 +52,9 @@ export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: st
         </ActionButton>
       );
     case "runJob":
-      return <JobButton job={job} verb="run" />;
+      return <JobButton job={job} action="run" />;
     case "resumeJob":
-      return <JobButton job={job} verb="resume" />;
+      return <JobButton job={job} action="resume" />;
     default:
       return (
         <Button component={Link} href={fallback} variant="default" size="xs">

@@ -33,7 +33,7 @@ export function CreateDiskDialog() {
   return (
     <ActionDialog
       title="Create a disk"
-      verb="Create disk"
+      submitLabel="Create disk"
       command={command("disk create", `${pool}/${name || "NAME"}`, size)}
       run={run}
     >
@@ -69,7 +69,7 @@ export function AdoptDiskDialog() {
   return (
     <ActionDialog
       title="Adopt a qcow2 image"
-      verb="Adopt"
+      submitLabel="Adopt"
       command={command("disk adopt", `${pool}/${name || "NAME"}`, file || "FILE", copy && "--copy")}
       run={run}
     >
@@ -99,7 +99,7 @@ export function AddVmDialog() {
   return (
     <ActionDialog
       title="Add a VM"
-      verb="Add VM"
+      submitLabel="Add VM"
       command={command("vm add", name || "NAME", address)}
       run={run}
     >

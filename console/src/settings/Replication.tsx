@@ -34,7 +34,7 @@ export function ReplicateDialog(props: { what?: string; to?: string }) {
   return (
     <ActionDialog
       title={props.what ? `Replicate ${nameOf(props.what)}` : "Replicate"}
-      verb="Replicate"
+      submitLabel="Replicate"
       command={command("disk send", what || "WHAT", to || "POOL", follow && "--follow")}
       run={run}
     >
@@ -60,7 +60,7 @@ function StopDialog({ replica: { disk, to, base } }: { replica: Schemas["Replica
   return (
     <ActionDialog
       title={`Stop replicating ${disk}`}
-      verb="Stop"
+      submitLabel="Stop"
       destructive
       command={command("copy forget", what, to)}
       run={run}

@@ -44,7 +44,7 @@ function Form({
   return (
     <ActionDialog
       title={given ? `Schedule of ${nameOf(given)}` : "Add a schedule"}
-      verb="Save"
+      submitLabel="Save"
       command={line}
       run={run}
     >

@@ -28,7 +28,7 @@ function RemoveDialog({ what, schedule }: { what: string; schedule: Schemas["Sch
   return (
     <ActionDialog
       title={`Remove the schedule of ${schedule.name}`}
-      verb="Remove"
+      submitLabel="Remove"
       destructive
       command={command("schedule remove", what)}
       run={run}

@@ -54,7 +54,7 @@ function CreateTokenDialog() {
     option("--expires", expires),
   );
   return (
-    <ActionDialog title="Create a token" verb="Create token" command={line} run={run}>
+    <ActionDialog title="Create a token" submitLabel="Create token" command={line} run={run}>
       <TextInput label="Name" required data-autofocus {...nameInput} />
       <Radio.Group
         label="Role"
@@ -94,7 +94,7 @@ function RevokeDialog({ name }: { name: string }) {
   return (
     <ActionDialog
       title={`Revoke ${name}`}
-      verb="Revoke"
+      submitLabel="Revoke"
       destructive
       command={command("token revoke", name)}
       run={run}

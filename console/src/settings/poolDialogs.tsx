@@ -21,7 +21,7 @@ export function CreatePoolDialog() {
   return (
     <ActionDialog
       title="Create a pool"
-      verb="Create pool"
+      submitLabel="Create pool"
       command={command(
         "pool create",
         name,
@@ -85,7 +85,7 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
   return (
     <ActionDialog
       title={`Settings of ${pool.name}`}
-      verb="Save"
+      submitLabel="Save"
       command={command("pool set", pool.name, options)}
       ready={given.length > 0}
       run={run}
@@ -144,7 +144,7 @@ export function ExamineDialog({ pool }: { pool: string }) {
   return (
     <ActionDialog
       title={`Examine ${pool}`}
-      verb="Repair"
+      submitLabel="Repair"
       command={command("doctor", pool, "--fix")}
       ready={query.data?.some((each) => each.repair) ?? false}
       run={run}

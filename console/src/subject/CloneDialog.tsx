@@ -56,16 +56,16 @@ export function CloneDialog({
   }
 
   const source = `${subjectName(subject)}@${snapshot}`;
-  const verb = vm ? "vm clone" : full ? "clone full" : "clone fast";
+  const submitLabel = vm ? "vm clone" : full ? "clone full" : "clone fast";
   const line = command(
-    verb,
+    submitLabel,
     source,
     name || "NAME",
     vm && full && "--full",
     option("--count", many?.toString()),
   );
   return (
-    <ActionDialog title={`Clone ${source}`} verb="Clone" command={line} run={run}>
+    <ActionDialog title={`Clone ${source}`} submitLabel="Clone" command={line} run={run}>
       <TextInput
         label="Name"
         required

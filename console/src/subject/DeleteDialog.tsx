@@ -86,7 +86,7 @@ export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
   return (
     <ActionDialog
       title={`Delete ${what}`}
-      verb="Delete"
+      submitLabel="Delete"
       destructive
       command={command("snapshot delete", snapshots, option("--grace", grace))}
       ready={query.isSuccess}
@@ -130,7 +130,7 @@ export function DeleteDiskDialog({ disk }: { disk: string }) {
   return (
     <ActionDialog
       title={`Delete ${disk} and all its snapshots`}
-      verb="Delete"
+      submitLabel="Delete"
       destructive
       command={command("disk delete", disk, "--with-snapshots", option("--grace", grace))}
       ready={query.isSuccess}

@@ -111,7 +111,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
   return (
     <ActionDialog
       title={`Revert ${subjectName(subject)} to ${name}`}
-      verb={restart ? "Revert and restart" : "Revert"}
+      submitLabel={restart ? "Revert and restart" : "Revert"}
       command={line}
       destructive={!keep}
       ready={query.isSuccess}

@@ -57,7 +57,7 @@ export function TakeDialog({ subject }: { subject: Subject }) {
   return (
     <ActionDialog
       title={`Take a snapshot of ${subjectName(subject)}`}
-      verb="Take snapshot"
+      submitLabel="Take snapshot"
       command={line}
       run={run}
     >

@@ -12,8 +12,12 @@ const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
 /** The snapshot's name, and the snapshot on each disk that has it. */
 type Props = { name: string; parts: Part[] };
 
-function commands(parts: Part[], verb: string, ...words: Parameters<typeof command>[1][]): string {
-  return parts.map((part) => command(verb, address(part), ...words)).join("\n");
+function commands(
+  parts: Part[],
+  submitLabel: string,
+  ...words: Parameters<typeof command>[1][]
+): string {
+  return parts.map((part) => command(submitLabel, address(part), ...words)).join("\n");
 }
 
 export function HoldDialog({ name, parts }: Props) {
@@ -27,7 +31,7 @@ export function HoldDialog({ name, parts }: Props) {
   return (
     <ActionDialog
       title={`Hold ${name}`}
-      verb="Hold"
+      submitLabel="Hold"
       command={commands(parts, "snapshot hold", option("--reason", reason))}
       run={run}
     >
@@ -51,7 +55,7 @@ export function ReleaseDialog({ name, parts, hold }: Props & { hold: Schemas["Ho
   return (
     <ActionDialog
       title={`Release ${name}`}
-      verb="Release"
+      submitLabel="Release"
       command={commands(parts, "snapshot release")}
       run={run}
     >
@@ -76,7 +80,7 @@ export function RenameDialog({ name, parts }: Props) {
   return (
     <ActionDialog
       title={`Rename ${name}`}
-      verb="Rename"
+      submitLabel="Rename"
       command={commands(parts, "snapshot rename", newName)}
       ready={newName !== name}
       run={run}
@@ -113,7 +117,7 @@ export function DescribeDialog({
     option("--expires", expires),
   );
   return (
-    <ActionDialog title={`Describe ${name}`} verb="Save" command={line} run={run}>
+    <ActionDialog title={`Describe ${name}`} submitLabel="Save" command={line} run={run}>
       <TextInput label="Description" data-autofocus {...descriptionInput} />
       <TextInput
         label="Expires"

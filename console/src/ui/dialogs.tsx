@@ -73,7 +73,7 @@ export function Dialog({ title, children }: { title: string; children: ReactNode
 type ActionDialogProps = {
   title: string;
   /** The label of the button that runs it. */
-  verb: string;
+  submitLabel: string;
   command: string;
   destructive?: boolean;
   /** False while the consequence of the action is not on the screen. */
@@ -85,7 +85,7 @@ type ActionDialogProps = {
 /** A form that runs one action, and shows the equivalent command. */
 export function ActionDialog({
   title,
-  verb,
+  submitLabel,
   command,
   destructive,
   ready = true,
@@ -133,7 +133,7 @@ export function ActionDialog({
               disabled={!ready}
               loading={action.isPending}
             >
-              {verb}
+              {submitLabel}
             </Button>
           </Group>
         </Stack>
