@@ -46,6 +46,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.host to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.files to
       io.varve.cli,
       io.varve.ops,

@@ -24,7 +24,8 @@ module io.varve.engine {
   exports io.varve.engine.shared to
       io.varve.cli,
       io.varve.ops,
-      io.varve.server;
+      io.varve.server,
+      tools.jackson.databind;
   exports io.varve.engine.view to
       io.varve.ops,
       io.varve.server;

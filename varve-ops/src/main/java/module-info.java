@@ -31,7 +31,8 @@ module io.varve.ops {
       io.varve.cli,
       io.varve.server;
   exports io.varve.ops.io to
-      io.varve.cli;
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.ops.job to
       io.varve.cli,
       io.varve.server;

@@ -31,9 +31,13 @@ module io.varve.server {
       io.varve.cli;
   exports io.varve.server.remote to
       io.varve.cli;
+  exports io.varve.server.takeover to
+      io.varve.cli;
   exports io.varve.server.tls to
       io.varve.cli;
 
+  opens io.varve.server.takeover to
+      tools.jackson.databind;
   opens io.varve.server.request to
       tools.jackson.databind;
 

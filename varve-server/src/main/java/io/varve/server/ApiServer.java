@@ -21,6 +21,7 @@ import io.varve.server.http.HttpListener;
 import io.varve.server.http.ListeningSocket;
 import io.varve.server.metrics.MetricsPage;
 import io.varve.server.request.TrackedRequests;
+import io.varve.server.takeover.TakeoverService;
 import io.varve.server.tls.SelfSignedCertificate;
 import io.varve.server.tls.ServerCertificate;
 import java.io.Closeable;
@@ -88,6 +89,7 @@ final class ApiServer implements Closeable {
     tracked = requests;
     WriterHandlers.register(dispatcher.handlers(), disks.writer());
     requests.register(dispatcher.handlers());
+    TakeoverService.register(varve, dispatcher, options.log());
     dispatcher
         .handlers()
         .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));

@@ -15,4 +15,8 @@ public record SetPool(
         @Nullable String compactDead,
     @Doc("Whether new layers have subclusters.") @Nullable Switch extendedL2,
     @Doc("Free space that imports and merges leave untouched: `20G`, `3%` or `usual`.")
-        @Nullable String reserve) {}
+        @Nullable String reserve,
+    @Doc("What happens when a host of a shared pool fails: `manual`, `auto` or `restart`.")
+        @Nullable String takeover,
+    @Doc("Seconds from the end of a host's lease to its automatic takeover.")
+        @Nullable Integer takeoverDelay) {}

@@ -79,12 +79,38 @@ final class PoolSettings extends Action {
               + " the default")
   @Nullable String reserve;
 
+  @Option(
+      names = "--takeover",
+      paramLabel = "MODE",
+      description =
+          "if a host of this shared pool fails: manual (the default), auto (another host takes its"
+              + " disks over) or restart (and starts its VMs)")
+  @Nullable String takeover;
+
+  @Option(
+      names = "--takeover-delay",
+      paramLabel = "SECONDS",
+      description = "wait this long after the host's lease has expired (default: 3)")
+  @Nullable Integer takeoverDelay;
+
   @Override
   void run(Session session) {
     ConfiguredPool result =
         session.call(
             PoolOperations.SET,
-            new SetPool(pool, SpanConverter.text(undeleteFor), depth, dead, extendedL2, reserve));
+            new SetPool(
+                pool,
+                SpanConverter.text(undeleteFor),
+                depth,
+                dead,
+                extendedL2,
+                reserve,
+                takeover,
+                takeoverDelay));
+    if (result.takeover() != null) {
+      session.answer(result, HostTakeover.describe(result.takeover()));
+      return;
+    }
     Pool after = result.pool();
     String text =
         "pool %s: %s; %s"

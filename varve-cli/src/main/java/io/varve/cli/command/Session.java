@@ -17,6 +17,7 @@ import io.varve.ops.ByteSize;
 import io.varve.ops.Caller;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
+import io.varve.server.client.ServeLink;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -77,6 +78,19 @@ final class Session implements AutoCloseable {
     Response<R> response = client().call(operation, request, observer);
     warnings.addAll(response.warnings());
     return response.result();
+  }
+
+  /// Like [#call], for an operation that only a server runs. Without `--server` it is this home's.
+  <Q extends Record, R> R callServer(Operation<Q, R> operation, Q request) throws IOException {
+    if (isRemote()) {
+      return call(operation, request);
+    }
+    try (Client server =
+        ServeLink.homeServer(VarveHome.resolve(root.home, terminal.environment()))) {
+      Response<R> response = server.call(operation, request, observer);
+      warnings.addAll(response.warnings());
+      return response.result();
+    }
   }
 
   /// Passes the events of later calls to a listener. A server sends none.

@@ -39,7 +39,9 @@ public record Attachment(
     UNCHANGED,
     CHANGED,
     /// Writes that the server had acknowledged are gone.
-    WRITES_LOST
+    WRITES_LOST,
+    /// The same, because another host took the disk over. The server has yet to stop the clients.
+    TAKEN_OVER
   }
 
   public Attachment {
@@ -52,6 +54,11 @@ public record Attachment(
 
   public boolean isRevoked() {
     return state == AttachmentState.REVOKED;
+  }
+
+  /// True if its clients must get errors, because their unflushed writes are gone.
+  public boolean hasLostWrites() {
+    return content == Content.WRITES_LOST || content == Content.TAKEN_OVER;
   }
 
   /// True while the disk is being reverted, or was, and its guest has not been reset yet.

@@ -49,6 +49,9 @@ public interface Attachments {
   /// Removes processes from a revoked attachment, and deletes it with the last one.
   void forget(Attachment revoked, Set<ClientProcess> processes);
 
+  /// Deletes the redo logs of a closed disk that was taken over, and records that this is done.
+  void acknowledgeTakeover(Attachment taken);
+
   /// Revokes the attachment of a disk, whichever host has it, and waits until its server has closed
   /// the disk. The unflushed writes of a crashed server are replayed if possible, and otherwise
   /// discarded. Returns null if there was nothing to do.

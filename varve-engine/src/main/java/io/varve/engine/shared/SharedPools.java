@@ -21,6 +21,8 @@ public interface SharedPools {
     SharedPools sharedPools();
 
     Owners owners();
+
+    Takeovers takeovers();
   }
 
   /// A shared pool in this home's catalog.

@@ -37,6 +37,11 @@ public interface GuestControl {
     throw notReached();
   }
 
+  /// Stops the VM at once, as a power failure does.
+  default void powerOff() throws VmException {
+    throw notReached();
+  }
+
   /// Starts its processors again.
   default void resume() throws VmException {
     throw notReached();

@@ -21,6 +21,16 @@ public interface StoredVm {
   /// another VM uses these too. Its disks stay.
   void delete() throws VmException;
 
+  /// Deletes the definition of a VM that is off, and keeps its UEFI variables and TPM state.
+  default void undefine() throws VmException {
+    throw new VmException("Varve cannot undefine this kind of VM", "Remove it yourself.");
+  }
+
+  /// The definition with its passwords, in the form of [NewVm#definition].
+  default String definition() throws VmException {
+    throw new VmException("Varve cannot read the definition of this kind of VM", "");
+  }
+
   /// Makes the VM use the server's export. If the VM has one of the disk's files, the device stays
   /// the same to the guest; otherwise a device is added.
   ///

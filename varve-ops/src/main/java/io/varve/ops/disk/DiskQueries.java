@@ -16,7 +16,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.ops.Addresses;
@@ -114,7 +113,7 @@ public final class DiskQueries {
                     .map(ClientProcess::pid)
                     .sorted()
                     .toList(),
-                row.content() == Attachment.Content.WRITES_LOST))
+                row.hasLostWrites()))
         .toList();
   }
 

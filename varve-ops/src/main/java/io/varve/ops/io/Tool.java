@@ -6,6 +6,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -49,6 +50,11 @@ public final class Tool {
         .map(program -> new Tool(program, StandardCharsets.UTF_8));
   }
 
+  /// The program in this file.
+  public static Tool at(Path program) {
+    return new Tool(program, StandardCharsets.UTF_8);
+  }
+
   /// The same program, with one character for each byte of its output.
   public Tool bytewise() {
     return new Tool(program, StandardCharsets.ISO_8859_1);
@@ -81,6 +87,28 @@ public final class Tool {
       process.destroy();
       Thread.currentThread().interrupt();
       throw new IOException("interrupted while waiting for " + program, e);
+    }
+  }
+
+  /// Like [#run], but kills the program after a time. The result then has the exit code -1.
+  public Result runWithin(Duration limit, Object... arguments) throws IOException {
+    // A pipe would stay open in the program's children.
+    Path text = Files.createTempFile("varve-", ".out");
+    try {
+      Process process = command(arguments).redirectOutput(text.toFile()).start();
+      try {
+        return process.waitFor(limit)
+            ? new Result(process.exitValue(), new String(Files.readAllBytes(text), output))
+            : new Result(-1, "no result after " + limit.toSeconds() + " s");
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new IOException("interrupted while waiting for " + program, e);
+      } finally {
+        process.descendants().forEach(ProcessHandle::destroyForcibly);
+        process.destroyForcibly();
+      }
+    } finally {
+      Files.delete(text);
     }
   }
 

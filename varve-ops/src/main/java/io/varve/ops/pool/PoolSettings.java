@@ -2,6 +2,7 @@
 package io.varve.ops.pool;
 
 import io.varve.api.ApiException;
+import io.varve.api.host.PoolTakeover;
 import io.varve.api.pool.ConfiguredPool;
 import io.varve.api.pool.Pool;
 import io.varve.api.pool.PoolKind;
@@ -11,9 +12,14 @@ import io.varve.engine.Pools;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.StoreReserve;
+import io.varve.engine.shared.TakeoverPolicy;
+import io.varve.engine.shared.Takeovers;
+import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
 import java.time.Duration;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /// Changes the settings of a pool. Every value is parsed before the first one is stored.
 final class PoolSettings {
@@ -23,13 +29,14 @@ final class PoolSettings {
 
   static ConfiguredPool set(SetPool request, OperationContext context) {
     String pool = request.pool();
-    if (request.equals(new SetPool(pool, null, null, null, null, null))) {
+    if (request.equals(new SetPool(pool, null, null, null, null, null, null, null))) {
       throw ApiException.usage("nothing to set", "give a setting, for example `undeleteFor` 24h");
     }
     Pools pools = context.varve().pools();
     Duration undeleteFor = Fields.duration("undeleteFor", request.undeleteFor());
     StoreReserve reserve = request.reserve() == null ? null : reserve(request.reserve());
     CompactionPolicy policy = policy(request, pools.compaction(pool));
+    PoolTakeover takeover = takeover(request, Takeovers.of(context.varve()));
     if (request.extendedL2() != null) {
       pools.setExtendedL2(pool, request.extendedL2() == Switch.ON);
     }
@@ -42,7 +49,36 @@ final class PoolSettings {
     }
     Pool result = PoolResults.of(after);
     return new ConfiguredPool(
-        result, result.kind() == PoolKind.VIRTUAL ? Reserves.result(pools.reserve(pool)) : null);
+        result,
+        result.kind() == PoolKind.VIRTUAL ? Reserves.result(pools.reserve(pool)) : null,
+        takeover);
+  }
+
+  /// Stored first, because only a shared pool accepts it.
+  private static @Nullable PoolTakeover takeover(SetPool request, Takeovers takeovers) {
+    String word = request.takeover();
+    Integer delay = request.takeoverDelay();
+    if (word == null && delay == null) {
+      return null;
+    }
+    if (delay != null && delay < 0) {
+      throw ApiException.usage("`takeoverDelay` is negative", "give a number of seconds");
+    }
+    TakeoverPolicy old = takeovers.policy(request.pool());
+    TakeoverPolicy policy =
+        new TakeoverPolicy(
+            word == null ? old.mode() : mode(word),
+            delay == null ? old.delay() : Duration.ofSeconds(delay));
+    takeovers.setPolicy(request.pool(), policy);
+    return new PoolTakeover(request.pool(), Enums.word(policy.mode()), policy.delay().toSeconds());
+  }
+
+  private static TakeoverPolicy.Mode mode(String word) {
+    return Arrays.stream(TakeoverPolicy.Mode.values())
+        .filter(mode -> Enums.word(mode).equals(word))
+        .findFirst()
+        .orElseThrow(() ->
+            ApiException.usage("`takeover` is '" + word + "'", "use manual, auto or restart"));
   }
 
   private static StoreReserve reserve(String text) {

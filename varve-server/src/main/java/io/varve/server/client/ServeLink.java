@@ -6,6 +6,10 @@ import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.ServerEndpoint;
 import io.varve.engine.serve.ServerLink;
 import io.varve.engine.vm.ServingWriter;
+import io.varve.server.remote.ApiClient;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /// Reaches a server of this host through its API socket.
@@ -27,4 +31,16 @@ public final class ServeLink implements ServerLink {
   }
 
   private record Remote(ServingWriter writer, ExportControl exports) implements ServerEndpoint {}
+
+  /// A client of a home's server. It opens no pool, so it also works while one hangs.
+  ///
+  /// @throws io.varve.engine.NotFoundException if no server has been started
+  public static ApiClient homeServer(Path home) throws IOException {
+    try {
+      String address = Files.readString(home.resolve("server")).strip();
+      return ApiClient.local(Path.of(address.substring(address.indexOf(':') + 1)));
+    } catch (NoSuchFileException e) {
+      throw ExportControl.noServer(e);
+    }
+  }
 }

@@ -124,7 +124,7 @@ final class ClientAdmission {
 
   private DeviceLease evicted(Attachment row, DiskHost.Known known, ClientProcess process) {
     String who = process.isKnown() ? "process " + process.pid() : "a client";
-    if (row.content() == Attachment.Content.WRITES_LOST) {
+    if (row.hasLostWrites()) {
       return failing(known, "acknowledged writes of " + who + " were lost", true, () -> {});
     }
     String disk = known.address().toString();

@@ -40,6 +40,7 @@ public final class DiskService implements ServerEndpoint {
   private final ClientAdmission admission;
   private final GuestReverts reverts;
   private final AttachmentMonitor monitor;
+  private final TakenDisks taken;
   private final ExportManager exports;
   private final LocalWriter writer;
   private final Consumer<String> log;
@@ -95,6 +96,7 @@ public final class DiskService implements ServerEndpoint {
     this.monitor =
         new AttachmentMonitor(
             host.attachments(), table, settings.clock, log, paused::connectionsEnded);
+    this.taken = new TakenDisks(host.attachments(), table, config, log);
     this.exports =
         new ExportManager(
             varve, config, table, admission, settings.socket, paused::connectionsEnded);
@@ -103,10 +105,16 @@ public final class DiskService implements ServerEndpoint {
 
   /// Becomes the server of the home, and takes over the attachments of its predecessor. Call this
   /// before any client can connect.
-  public void start() {
+  public void start() throws IOException {
     String previous = host.announced();
     if (previous != null && !previous.equals(table.server())) {
       host.attachments().moveServer(previous, table.server());
+    }
+    try {
+      taken.cleanUp();
+    } catch (VarveException e) {
+      // No disk of an unreadable pool is served, and [#reconcile] tries again.
+      log.accept("cannot check for disks that were taken over: " + e.reason());
     }
     host.announce(table.server());
     host.register(table.server(), this);
@@ -193,6 +201,7 @@ public final class DiskService implements ServerEndpoint {
 
   /// Reopens the disks of awaited clients, and stops awaiting those that have exited.
   public void reconcile() throws IOException {
+    taken.cleanUp();
     monitor.reconcile();
   }
 

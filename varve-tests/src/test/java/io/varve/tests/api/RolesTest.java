@@ -44,6 +44,7 @@ class RolesTest extends ApiTest {
           importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
           removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile
           unregisterDisk openConsole
+          takeOverHost showTakeoverPlan
           """);
   private static final Set<String> OPERATOR =
       words(

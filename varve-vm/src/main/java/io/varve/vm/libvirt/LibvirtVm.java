@@ -199,6 +199,11 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public void powerOff() throws VmException {
+    order(domain.calls()::destroy);
+  }
+
+  @Override
   public void resume() throws VmException {
     order(domain.calls()::resume);
   }
@@ -267,6 +272,19 @@ final class LibvirtVm implements RunningVm {
         stored.delete();
         return true;
       });
+    }
+
+    @Override
+    public void undefine() throws VmException {
+      answer(() -> {
+        stored.undefine();
+        return true;
+      });
+    }
+
+    @Override
+    public String definition() throws VmException {
+      return answer(stored::definition);
     }
 
     @Override

@@ -48,6 +48,24 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
+  public void undefine() throws VmException {
+    try {
+      domain.calls().undefine(true, true);
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
+  public String definition() throws VmException {
+    try {
+      return new StoredDefinition(domain).read().xml();
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
   public void requireAccess(GivenDisk given) throws VmException {
     try {
       Definition definition = new StoredDefinition(domain).read();

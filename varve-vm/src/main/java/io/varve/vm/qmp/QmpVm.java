@@ -101,6 +101,11 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public void powerOff() throws VmException {
+    monitor.ask("quit");
+  }
+
+  @Override
   public void resume() throws VmException {
     monitor.ask("cont");
   }

@@ -19,7 +19,9 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.image.ImageInUseException;
+import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.storage.ImageUse;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -181,12 +183,45 @@ public final class AttachmentStore {
     });
   }
 
+  /// See [Attachments#acknowledgeTakeover].
+  public void acknowledgeTakeover(Attachment taken) throws IOException {
+    RedoLogs.local().forgetLostWrites(taken.disk());
+    context.write(tx -> {
+      RowTable<Attachment> table = AttachmentRows.in(tx, taken.pool());
+      table
+          .get(taken.epoch())
+          .ifPresent(now -> table.put(now.withContent(Attachment.Content.WRITES_LOST)));
+    });
+  }
+
   /// See [Attachments#deleteStale].
-  public void deleteStale() {
+  public void deleteStale() throws IOException {
     for (Attachment row : context.read(tx -> rows.all(tx, null))) {
-      if (rows.isStale(row)) {
+      if (rows.isStale(row) && (row.isRevoked() || detachStaleLogs(row))) {
         context.write(tx -> AttachmentRows.in(tx, row.pool()).delete(row.epoch()));
       }
+    }
+  }
+
+  /// Only this host knows that a layer's redo log ended with a reboot; others would refuse the
+  /// layer. Returns false while it is locked, as by this host's former CephFS session.
+  private boolean detachStaleLogs(Attachment stale) throws IOException {
+    if (context.read(tx -> tx.disk(stale.disk())).isEmpty()) {
+      return true;
+    }
+    Resolver.Found disk = resolver.again(stale.disk(), stale.export());
+    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.site(), disk.disk().family())) {
+      if (lock == null) {
+        return false;
+      }
+      if (rows.live(disk) == null) {
+        for (Path layer : writtenLayers(resolver.again(stale.disk(), stale.export()))) {
+          PendingWrites.replay(layer, LockMode.FILLER);
+        }
+      }
+      return true;
+    } catch (ImageInUseException _) {
+      return false;
     }
   }
 
@@ -251,7 +286,7 @@ public final class AttachmentStore {
   }
 
   /// The active layer, and the next one of an interrupted snapshot.
-  private List<Path> writtenLayers(Resolver.Found found) {
+  List<Path> writtenLayers(Resolver.Found found) {
     Stream<Path> next =
         context.read(tx -> tx.intents(found.site().row().id(), found.disk().family())).stream()
             .map(intent -> Args.decode(intent.args()))
@@ -283,6 +318,12 @@ public final class AttachmentStore {
   public void closeRevoked(Attachment revoked, Runnable close) throws IOException {
     boolean closed = false;
     try {
+      if (context
+          .read(tx -> AttachmentRows.in(tx, revoked.pool()).get(revoked.epoch()))
+          .filter(Attachment::hasLostWrites)
+          .isPresent()) {
+        return;
+      }
       Resolver.Found disk = resolver.again(revoked.disk(), revoked.export());
       try (PoolLocks.Held _ = context.locks().exclusive(disk.site(), disk.disk().family())) {
         // Unless the layer is still locked, the disk may have changed since it was closed.

@@ -18,8 +18,6 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.UnreplayedWritesException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.qcow2.RedoLogs;
-import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.CheckReport;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
@@ -332,10 +330,8 @@ final class LayerDoctor {
   }
 
   private static void repair(Path file, RepairMode mode, boolean frozen) throws IOException {
-    try (FileStorage storage = LayerFiles.claim(file)) {
-      RedoLogs.local().replay(storage);
-      Qcow2Check.repair(storage, mode, CheckProgress.NONE);
-      storage.flush();
+    try {
+      LayerFiles.repair(file, mode);
     } finally {
       if (frozen) {
         LayerFiles.freeze(file);

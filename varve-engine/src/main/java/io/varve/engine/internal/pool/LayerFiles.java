@@ -14,6 +14,10 @@ import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.RedoLogs;
+import io.varve.image.qcow2.check.CheckProgress;
+import io.varve.image.qcow2.check.Qcow2Check;
+import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
@@ -236,6 +240,15 @@ public final class LayerFiles {
   /// @throws io.varve.image.ImageInUseException if another process writes to it or merges into it
   public static Qcow2Layer openFilling(Path file) throws IOException {
     return Qcow2Layer.open(unfrozen(file, LockMode.FILLER), readWrite().withRequireWhole(true));
+  }
+
+  /// Repairs a layer that nobody has open, after replaying its redo log. It is left unfrozen.
+  public static void repair(Path file, RepairMode mode) throws IOException {
+    try (FileStorage storage = claim(file)) {
+      RedoLogs.local().replay(storage);
+      Qcow2Check.repair(storage, mode, CheckProgress.NONE);
+      storage.flush();
+    }
   }
 
   /// Updates the identity in a layer's header, even while it has readers. Writes nothing if it is

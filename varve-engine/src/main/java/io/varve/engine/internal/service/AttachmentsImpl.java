@@ -106,6 +106,11 @@ final class AttachmentsImpl implements Attachments {
   }
 
   @Override
+  public void acknowledgeTakeover(Attachment taken) {
+    guarded(() -> store.acknowledgeTakeover(taken));
+  }
+
+  @Override
   public boolean restore(Attachment attachment) {
     return Problems.guard(() -> store.restore(attachment));
   }

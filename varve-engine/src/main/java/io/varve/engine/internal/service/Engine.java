@@ -27,6 +27,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.EngineViews;
 import java.util.List;
 import java.util.Set;
@@ -171,6 +172,11 @@ public final class Engine
   @Override
   public SharedPools sharedPools() {
     return new SharedPoolsImpl(parts);
+  }
+
+  @Override
+  public Takeovers takeovers() {
+    return new TakeoversImpl(parts, vms());
   }
 
   @Override

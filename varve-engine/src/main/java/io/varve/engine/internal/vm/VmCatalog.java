@@ -351,6 +351,11 @@ public final class VmCatalog {
         (row == null ? vm : vm.withRows(row.id(), row.pools())).withAddress(null, null));
   }
 
+  /// Deletes the connection of a VM that another host has now. Its rows stay.
+  public void disconnect(String name) throws IOException {
+    connections.delete(name);
+  }
+
   /// Deletes the rows of a VM with its schedule, and then its connection.
   public void forget(String name) throws IOException {
     VmRecord record = record(name);

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.host;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("The result of a takeover.")
+public record HostTakenOver(
+    @Doc("The failed host.") String host,
+    @Doc("The host that has its disks now.") String by,
+    @Doc("The fencing steps that succeeded.") List<String> fencing,
+    List<Disk> disks,
+    List<Vm> vms) {
+  public record Disk(
+      @Doc("Its address.") String disk,
+      @Doc("It was served, and this host exports it now.") boolean served) {}
+
+  public record Vm(
+      String name,
+      @Doc("It is defined and registered on this host.") boolean defined,
+      boolean started,
+      @Doc("Why it is not defined, or failed to start.") @Nullable String problem) {}
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.host;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Moves the disks and VMs of a host whose lease has expired to the host that gets the request.")
+public record TakeOverHost(
+    @Doc("The name of the failed host.") String host,
+    @Doc("Start the VMs that were running.") boolean restart,
+    @Doc("Only the disks in these pools; empty for all shared pools.") List<String> pools,
+    @Doc("How long to wait for the host's locks; 120 if left out.")
+        @Nullable Integer waitSeconds) {}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.host;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/// Finds the CephFS file system that contains a directory.
+public final class CephMount {
+  private CephMount() {}
+
+  /// The target of `ceph tell` for its first metadata server; empty on another file system. Without
+  /// the file system's name in the mount options, it works only in a Ceph cluster that has one.
+  public static Optional<String> metadataServer(Path directory) throws IOException {
+    return Optional.ofNullable(Mount.of(directory))
+        .filter(mount -> mount.type().matches("ceph|fuse\\.ceph(-fuse)?"))
+        .map(mount ->
+            mount.options().get("mds_namespace") instanceof String name
+                ? "mds." + name + ":0"
+                : "mds.0");
+  }
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// What another host needs to define a VM. The definition can run any program there, so it must
+/// never come from a pool.
+///
+/// @param address of its domain, which is the same on every host
+/// @param files the IDs of the disks whose files QEMU opens, by device
+/// @param exports the disks and snapshots that it gets from the server
+/// @param disks the IDs of all disks that it writes to
+/// @param firmware it has UEFI variables, which stay on its host
+/// @param obstacle why no other host can run it; null if one can
+public record PortableVm(
+    String name,
+    String address,
+    String definition,
+    Map<String, UUID> files,
+    List<String> exports,
+    List<UUID> disks,
+    boolean firmware,
+    @Nullable String obstacle) {}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import java.time.Duration;
+
+/// What the cluster does with a pool's disks when the server of their host dies.
+///
+/// @param delay how long the host's lease must have been expired
+public record TakeoverPolicy(Mode mode, Duration delay) {
+  /// The delay lets systemd restart a server that has crashed.
+  public static final TakeoverPolicy DEFAULT =
+      new TakeoverPolicy(Mode.MANUAL, Duration.ofSeconds(3));
+
+  /// The names are stored in pools.
+  public enum Mode {
+    MANUAL,
+    /// Another host takes the disks over.
+    AUTO,
+    /// It also starts the VMs that were running.
+    RESTART
+  }
+}

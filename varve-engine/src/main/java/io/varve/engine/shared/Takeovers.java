@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.shared;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmCloneChange;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The steps by which this host takes disks and VMs from a failed one. Thread-safe; throws
+/// [io.varve.engine.VarveException].
+public interface Takeovers {
+  /// @param engine from [Varve#open], or a view
+  static Takeovers of(Varve engine) {
+    return ((SharedPools.Provider) engine).takeovers();
+  }
+
+  TakeoverPolicy policy(String pool);
+
+  /// @throws io.varve.engine.RefusedException if the pool is not shared
+  void setPolicy(String pool, TakeoverPolicy policy);
+
+  /// The name by which `ceph tell` reaches the metadata server of the pool's file system; null
+  /// unless that is CephFS.
+  @Nullable String metadataServer(String pool);
+
+  /// The disks of a pool that a host owns, whether or not their VMs run.
+  List<DiskOwner> ownedBy(UUID pool, UUID host);
+
+  /// Takes a disk from its owner, and gives up the writes that the owner had not flushed. Returns
+  /// false, with no effect, if the disk has another owner by now.
+  ///
+  /// @param beforeCommit runs once nothing can stop the seizure but a failure of this host
+  /// @throws io.varve.engine.BusyException if the owner still holds a lock on the disk
+  boolean seize(DiskOwner owner, Runnable beforeCommit);
+
+  /// Recovers the interrupted operations of a seized disk, and frees its leaked clusters. Seize all
+  /// disks of a host first, because an operation may span several.
+  void recover(DiskAddress disk);
+
+  /// The names of this home's VMs that have a stored definition.
+  List<String> definedVms();
+
+  /// Describes a VM of this home; null if it has no persistent definition or no shared disk.
+  @Nullable PortableVm describe(String vm);
+
+  /// Stores a VM's definition on this host, with the current layers of its disks. Returns what was
+  /// changed or dropped.
+  ///
+  /// @throws io.varve.engine.BusyException if another host uses one of its disks
+  List<VmCloneChange> define(PortableVm vm);
+
+  /// Registers a VM of [#define] in this home, and records that its disks are here.
+  void register(PortableVm vm);
+
+  /// Starts a registered VM, unless it is running.
+  void start(PortableVm vm);
+
+  /// Stops a VM of this home at once, without using any pool. Returns false if it was not running.
+  boolean powerOff(String vm);
+
+  /// Removes the definition and the registration of a VM from this host. Its rows in the pools, its
+  /// UEFI variables and its TPM state stay.
+  void abandon(String vm);
+}

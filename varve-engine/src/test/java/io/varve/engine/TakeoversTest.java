@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.PoolSpec;
+import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.TakeoverPolicy;
+import io.varve.engine.shared.Takeovers;
+import io.varve.image.GuestOffset;
+import io.varve.image.LayerFormat;
+import io.varve.image.chain.Chain;
+import io.varve.image.chain.ChainOptions;
+import io.varve.image.chain.OpenGate;
+import io.varve.image.qcow2.RedoLogs;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// A second host takes a disk from a first one, which has left a redo log that nobody can read.
+class TakeoversTest {
+  private static final DiskAddress DISK = DiskAddress.parse("main/a");
+  private static final DiskHost.Claim CLIENT =
+      new DiskHost.Claim("serve:/s", "nbd", ClientProcess.UNKNOWN);
+  private static final int FAR = 1 << 19;
+
+  @TempDir Path folder;
+  private Varve first;
+  private Varve second;
+
+  private Varve host(String name) throws IOException {
+    Path home = folder.resolve(name);
+    Files.createDirectories(home.resolve(LocalHost.CLUSTER_FILE).getParent());
+    Files.writeString(home.resolve(LocalHost.NAME_FILE), name);
+    Files.writeString(home.resolve(LocalHost.CLUSTER_FILE), new UUID(1, 1).toString());
+    return Varve.open(EngineConfig.of(home, new MemoryCatalog()));
+  }
+
+  @BeforeEach
+  void share() throws IOException {
+    first = host("h1");
+    second = host("h2");
+    first.pools().create(PoolSpec.virtual("main", folder.resolve("main")));
+    first.disks().create("main", "a", DiskSpec.of(1 << 20));
+    SharedPools.of(first).share("main");
+    second.pools().rescan(folder.resolve("main"));
+  }
+
+  @AfterEach
+  void close() {
+    first.close();
+    second.close();
+  }
+
+  private static ByteBuffer block(int value) {
+    byte[] bytes = new byte[4096];
+    Arrays.fill(bytes, (byte) value);
+    return ByteBuffer.wrap(bytes);
+  }
+
+  /// Leaves the first host's attachment, and the layer as its power failure would.
+  private DiskOwner loseFirstHost() throws IOException {
+    DiskHost.of(first).open(DISK, CLIENT).close();
+    Path file = first.disks().path(DISK);
+    RedoLogs logs = new RedoLogs(Files.createDirectory(folder.resolve("shm")), "h1", "boot", 16);
+    byte[] atFailure;
+    ChainOptions options =
+        ChainOptions.readWrite(OpenGate.anyPlainFile())
+            .withRedoLogs(logs)
+            .withTop(top -> top.withRedoLog(UUID.randomUUID(), UUID::randomUUID));
+    try (Chain chain = Chain.open(file, LayerFormat.QCOW2, options)) {
+      chain.write(GuestOffset.of(0), block(1));
+      chain.flush();
+      chain.write(GuestOffset.of(FAR), block(2));
+      atFailure = Files.readAllBytes(file);
+    }
+    Files.write(file, atFailure);
+    assertThatThrownBy(() ->
+            Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile())))
+        .hasMessageContaining("its redo log is on another host");
+    return Owners.of(second).of(DISK);
+  }
+
+  @Test
+  void aLayerWhoseRedoLogDiedWithItsHostOpensWithItsFlushedWrites() throws IOException {
+    DiskOwner owner = loseFirstHost();
+    Takeovers takeovers = Takeovers.of(second);
+    assertThat(takeovers.ownedBy(owner.pool(), owner.host().id())).containsExactly(owner);
+
+    assertThat(takeovers.seize(owner, () -> {})).isTrue();
+    takeovers.recover(DISK);
+
+    assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
+    try (HeldDisk held = DiskHost.of(second).open(DISK, CLIENT)) {
+      ByteBuffer read = ByteBuffer.allocate(4096);
+      held.chain().read(GuestOffset.of(0), read);
+      assertThat(read.flip()).isEqualTo(block(1));
+    }
+    assertThat(Attachments.of(first).local(null))
+        .singleElement()
+        .matches(row -> row.isRevoked() && row.hasLostWrites());
+    assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
+    assertThat(takeovers.seize(owner, () -> {})).isFalse();
+    assertThat(Attachments.of(second).isAttached(DISK)).isTrue();
+  }
+
+  @Test
+  void aLockIsNeverBroken() {
+    try (HeldDisk _ = DiskHost.of(first).open(DISK, CLIENT)) {
+      DiskOwner owner = Owners.of(second).of(DISK);
+      AtomicBoolean announced = new AtomicBoolean();
+      assertThatThrownBy(() -> Takeovers.of(second).seize(owner, () -> announced.set(true)))
+          .isInstanceOf(BusyException.class)
+          .hasMessageContaining("host 'h1' still has disk 'main/a' locked");
+      assertThat(announced).isFalse();
+      assertThat(Owners.of(second).of(DISK)).isEqualTo(owner);
+    }
+  }
+
+  @Test
+  void onlyASharedPoolHasAPolicyAndAllHostsSeeIt() {
+    TakeoverPolicy policy = new TakeoverPolicy(TakeoverPolicy.Mode.RESTART, Duration.ofSeconds(9));
+    assertThat(Takeovers.of(second).policy("main")).isEqualTo(TakeoverPolicy.DEFAULT);
+    Takeovers.of(first).setPolicy("main", policy);
+    assertThat(Takeovers.of(second).policy("main")).isEqualTo(policy);
+
+    first.pools().create(PoolSpec.virtual("own", folder.resolve("own")));
+    assertThatThrownBy(() -> Takeovers.of(first).setPolicy("own", policy))
+        .hasMessageContaining("not shared");
+  }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.takeover;
+
+import io.varve.api.host.TakeOverHost;
+import io.varve.engine.shared.TakeoverPolicy.Mode;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
+import io.varve.server.takeover.TakeoverRecords.HostReport;
+import io.varve.server.takeover.TakeoverRecords.PoolReport;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/// Starts the takeover of hosts whose pools ask for it. Every server runs one, and a lock in the
+/// store lets one of them act. Not thread-safe.
+final class FailureDetector {
+  /// When the quorum returns, every host needs time to renew its lease.
+  static final Duration SETTLING = Duration.ofSeconds(15);
+
+  /// Lets the other hosts try after this one has failed.
+  static final Duration BACKOFF = Duration.ofSeconds(30);
+
+  private final Cluster cluster;
+  private final TakeoverRecords records;
+  private final TakeoverLocks locks;
+  private final Consumer<TakeOverHost> takeOver;
+  private final LongSupplier nanos;
+  private final Map<UUID, Long> expiredSince = new HashMap<>();
+  private long idleUntil;
+
+  /// @param takeOver throws if it fails
+  FailureDetector(
+      Cluster cluster,
+      TakeoverRecords records,
+      TakeoverLocks locks,
+      Consumer<TakeOverHost> takeOver,
+      LongSupplier nanos) {
+    this.cluster = cluster;
+    this.records = records;
+    this.locks = locks;
+    this.takeOver = takeOver;
+    this.nanos = nanos;
+    this.idleUntil = nanos.getAsLong() + SETTLING.toNanos();
+  }
+
+  void check() {
+    ClusterView view = cluster.recentView();
+    long now = nanos.getAsLong();
+    Member self = view.find(cluster.hostId()).orElse(null);
+    if (!view.hasQuorum() || self == null || !self.alive()) {
+      expiredSince.clear();
+      idleUntil = now + SETTLING.toNanos();
+      return;
+    }
+    locks.deleteReleased();
+    List<Member> expired = view.hosts().stream().filter(host -> !host.alive()).toList();
+    expiredSince.keySet().retainAll(expired.stream().map(Member::id).toList());
+    for (Member host : expired) {
+      long seconds =
+          Duration.ofNanos(now - expiredSince.computeIfAbsent(host.id(), _ -> now)).toSeconds();
+      if (now - idleUntil >= 0
+          && !self.witness()
+          && !self.maintenance()
+          && !due(view, host, seconds).isEmpty()) {
+        act(host, seconds);
+      }
+    }
+  }
+
+  /// The automatic pools, once the longest of their delays is over: fencing affects them all.
+  private List<PoolReport> due(ClusterView view, Member host, long seconds) {
+    HostReport report = records.host(host.id()).orElse(null);
+    if (report == null || host.alive() || TakeoverHandlers.suspended(view, host, report) != null) {
+      return List.of();
+    }
+    List<PoolReport> pools =
+        report.pools().stream().filter(pool -> pool.mode() != Mode.MANUAL).toList();
+    return pools.stream().allMatch(pool -> seconds >= pool.delaySeconds()) ? pools : List.of();
+  }
+
+  private void act(Member host, long seconds) {
+    String lock = TakeoverLocks.automatic(host.id());
+    if (!locks.tryLock(lock)) {
+      return;
+    }
+    try {
+      ClusterView view = cluster.view().requireQuorum();
+      List<PoolReport> pools = due(view, view.named(host.name()), seconds);
+      for (Mode mode : List.of(Mode.RESTART, Mode.AUTO)) {
+        List<String> names =
+            pools.stream().filter(pool -> pool.mode() == mode).map(PoolReport::name).toList();
+        if (!names.isEmpty()) {
+          takeOver.accept(new TakeOverHost(host.name(), mode == Mode.RESTART, names, null));
+        }
+      }
+      if (!pools.isEmpty()) {
+        records.disarm(host.id());
+      }
+    } catch (RuntimeException e) {
+      idleUntil = nanos.getAsLong() + BACKOFF.toNanos();
+      throw e;
+    } finally {
+      locks.unlock(lock);
+    }
+  }
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.takeover;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.host.HostTakenOver;
+import io.varve.api.host.PoolTakeover;
+import io.varve.api.host.ShowTakeoverPlan;
+import io.varve.api.host.TakeOverHost;
+import io.varve.api.host.TakeoverPlan;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
+import io.varve.server.takeover.TakeoverRecords.HostReport;
+import io.varve.server.takeover.TakeoverRecords.PoolReport;
+import io.varve.server.takeover.TakeoverRecords.VmState;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Decides whether a host may be taken over, and runs the steps.
+final class TakeoverHandlers {
+  private static final int DEFAULT_WAIT_SECONDS = 120;
+
+  /// Of two members, one could not tell the other's failure from its own isolation.
+  private static final int MIN_MEMBERS = 3;
+
+  private final Cluster cluster;
+  private final TakeoverRecords records;
+  private final TakeoverLocks locks;
+
+  TakeoverHandlers(Cluster cluster, TakeoverRecords records, TakeoverLocks locks) {
+    this.cluster = cluster;
+    this.records = records;
+    this.locks = locks;
+  }
+
+  private static ApiException refusal(String code, String detail, String cure) {
+    return new ApiException(Problem.of(409, code, detail, cure));
+  }
+
+  /// Why a host's failure would not start a takeover; null if it would.
+  static @Nullable String suspended(ClusterView view, Member host, HostReport report) {
+    if (view.members().size() < MIN_MEMBERS) {
+      return "the cluster has fewer than three members";
+    }
+    if (host.maintenance()) {
+      return "the host is in maintenance";
+    }
+    return report.armed() ? null : "its server was stopped, or it has been taken over";
+  }
+
+  /// After a rebuild of the store, a host that is down has no report.
+  private HostReport report(Member host, OperationContext context) {
+    return records
+        .host(host.id())
+        .orElseGet(() -> new HostReport(host.name(), false, HostReporter.pools(context.varve())));
+  }
+
+  private HostFence fence(
+      ClusterView view, Member host, HostReport report, OperationContext context) {
+    boolean unique =
+        view.hosts().stream()
+            .filter(other -> !other.id().equals(host.id()))
+            .map(other -> records.host(other.id()).map(HostReport::hostname).orElse(other.name()))
+            .noneMatch(report.hostname()::equals);
+    return new HostFence(context, host, report, unique);
+  }
+
+  TakeoverPlan plan(ShowTakeoverPlan request, OperationContext context) {
+    ClusterView view = cluster.view().requireQuorum();
+    Member host = view.named(request.host());
+    HostReport report = report(host, context);
+    return new TakeoverPlan(
+        host.name(),
+        suspended(view, host, report),
+        fence(view, host, report, context).plan(),
+        report.pools().stream()
+            .map(
+                pool -> new PoolTakeover(pool.name(), Enums.word(pool.mode()), pool.delaySeconds()))
+            .toList(),
+        records.vms(host.id()).stream()
+            .filter(stored -> stored.value().state() != VmState.MOVED)
+            .flatMap(stored -> Stream.ofNullable(stored.value().vm()))
+            .map(vm -> new TakeoverPlan.Vm(vm.name(), vm.obstacle()))
+            .toList());
+  }
+
+  HostTakenOver takeOver(TakeOverHost request, OperationContext context) throws IOException {
+    int wait = Objects.requireNonNullElse(request.waitSeconds(), DEFAULT_WAIT_SECONDS);
+    if (wait < 0) {
+      throw ApiException.usage("`waitSeconds` is negative", "give a number of seconds");
+    }
+    ClusterView view = cluster.view().requireQuorum();
+    Member host = view.named(request.host());
+    Member self = view.find(cluster.hostId()).orElseThrow();
+    requireAllowed(view, host, self);
+    String lock = TakeoverLocks.running(host.id());
+    if (!locks.tryLock(lock)) {
+      throw refusal(
+          "busy",
+          "host '" + host.name() + "' is already being taken over",
+          "Wait until that has finished.");
+    }
+    try {
+      HostReport report = report(host, context);
+      List<String> fencing = fence(view, host, report, context).run();
+      List<String> pools =
+          request.pools().isEmpty()
+              ? report.pools().stream().map(PoolReport::name).toList()
+              : request.pools();
+      Takeover takeover = new Takeover(context, records, host, Duration.ofSeconds(wait));
+      // A fenced host cannot continue with its disks, even if it has come back.
+      Runnable check =
+          fencing.isEmpty()
+              ? () -> requireExpired(cluster.view().requireQuorum().named(host.name()))
+              : () -> {};
+      List<HostTakenOver.Disk> disks = takeover.takeDisks(pools, check);
+      List<HostTakenOver.Vm> vms = takeover.takeVms(request.restart());
+      takeover.requireAllDisks();
+      return new HostTakenOver(host.name(), self.name(), fencing, disks, vms);
+    } finally {
+      locks.unlock(lock);
+    }
+  }
+
+  private static void requireAllowed(ClusterView view, Member host, Member self) {
+    if (host.id().equals(self.id())) {
+      throw ApiException.usage(
+          "a host cannot take itself over",
+          "run the command on the host that should get the disks");
+    }
+    if (host.witness() || self.witness()) {
+      throw ApiException.usage(
+          "a witness has no disks", "name a host, and run the command on another host");
+    }
+    if (view.members().size() < MIN_MEMBERS) {
+      throw refusal(
+          "not-allowed-here",
+          "a cluster of two hosts without a witness has no takeover",
+          "Power the other host off, then take each disk from it: varve detach DISK --force");
+    }
+    requireExpired(host);
+  }
+
+  private static void requireExpired(Member host) {
+    if (host.alive()) {
+      throw refusal(
+          "host-alive",
+          "host '" + host.name() + "' is alive: its server holds a lease",
+          "A lease expires five seconds after a failure. If the host has lost its storage, stop"
+              + " varve serve there first.");
+    }
+  }
+}
