@@ -40,6 +40,11 @@ public interface Varve extends AutoCloseable {
     throw Unsupported.by(this, "replicate disks");
   }
 
+  /// Moves VMs and disks into, out of and between pools.
+  default Relocations relocations() {
+    throw Unsupported.by(this, "move VMs and disks");
+  }
+
   /// Closes the catalog. Sessions that are still open stay usable; their figures are lost.
   @Override
   void close();

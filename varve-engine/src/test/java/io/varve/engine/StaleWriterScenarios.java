@@ -13,6 +13,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.FakeVm;
@@ -167,6 +168,9 @@ final class StaleWriterScenarios {
         all,
         "live snapshot",
         p -> p.vm().then(v -> v.vms().snapshot("vm", "new", new VmSnapshotSpec(false, true))));
+    add(all, "adopt a VM", p -> p.adoptVm(false));
+    add(all, "adopt a copy of a VM", p -> p.adoptVm(true));
+    add(all, "release a VM", StaleWriterScenarios::releaseVm);
     add(all, "live revert", p -> p.vm().then(v -> v.vms().revert("vm", "s", restart)));
     add(
         all,
@@ -383,6 +387,23 @@ final class StaleWriterScenarios {
     varve.pools().create(PoolSpec.external("san", Files.createDirectory(root.resolve("san"))));
     varve.disks().create("san", "e", DISK);
     return write("e", 0, 3, 1);
+  }
+
+  private Consumer<Varve> adoptVm(boolean copy) throws IOException {
+    Path image = root.resolve("outside.qcow2");
+    disk("a").varve.disks().exportImage(at("a"), image, ExportSpec.of(LayerFormat.QCOW2));
+    vm = new FakeVm("adopted", image).persistent();
+    vm.shutDown();
+    VmAdoptSpec spec = new VmAdoptSpec(vm.address(), "b", POOL, List.of(), copy, false);
+    return v -> v.relocations().adopt(spec);
+  }
+
+  /// The released file is outside the pool, where no fence applies.
+  private Consumer<Varve> releaseVm() throws IOException {
+    Path directory = Files.createTempDirectory(root.getParent(), "released");
+    vm().vm.persistent();
+    off();
+    return v -> v.relocations().release("vm", directory, false);
   }
 
   private StaleWriterScenarios vm() throws IOException {

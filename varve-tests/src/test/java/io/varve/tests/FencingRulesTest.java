@@ -38,6 +38,7 @@ class FencingRulesTest {
           "LogCache",
           "OpenLogs",
           "PoolMigration",
+          "ReleaseDisks",
           "ReturnFiles",
           "StoredLooks",
           "UpkeepFileMigration",

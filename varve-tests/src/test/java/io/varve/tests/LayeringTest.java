@@ -77,6 +77,7 @@ class LayeringTest {
           ".space",
           ".merge",
           ".verb",
+          ".relocate",
           ".adopt",
           "",
           ".doctor",

@@ -26,6 +26,8 @@ import picocli.CommandLine.Parameters;
           + " queries its disks for each command.",
     },
     subcommands = {
+      VmAdopt.class,
+      VmRelease.class,
       VmGroup.Add.class,
       VmGroup.Remove.class,
       VmGroup.ListAll.class,

@@ -2,6 +2,7 @@
 package io.varve.engine.internal;
 
 import io.varve.engine.internal.adopt.AdoptDisks;
+import io.varve.engine.internal.adopt.AdoptVmDisks;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
@@ -23,6 +24,7 @@ import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.relocate.ReleaseDisks;
 import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.space.LayerSpaces;
 import io.varve.engine.internal.space.SnapshotViews;
@@ -234,6 +236,8 @@ public record EngineComponents(
     journal.register(parts.withdraw);
     journal.register(parts.restore);
     journal.register(parts.adopt);
+    journal.register(new AdoptVmDisks(context, journal, runners));
+    journal.register(new ReleaseDisks(context, journal, runners));
     journal.register(parts.rename);
     journal.register(parts.promote);
     return parts;

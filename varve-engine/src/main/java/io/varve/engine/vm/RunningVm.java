@@ -64,6 +64,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return null;
   }
 
+  /// Null if its disks cannot be moved to other files.
+  default @Nullable VmStorage storage() {
+    return null;
+  }
+
   /// Its orders for snapshots inside the images of its disks.
   ///
   /// @throws VmException if this kind of VM takes no such orders

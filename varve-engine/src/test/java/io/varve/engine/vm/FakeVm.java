@@ -76,6 +76,10 @@ public final class FakeVm implements AutoCloseable {
   /// Its guest waits for the end of a restart.
   private boolean stands;
 
+  /// The targets of its block copies, by device.
+  final Map<String, Path> copies = new LinkedHashMap<>();
+
+  private boolean persistent;
   private Answer answer = Answer.DONE;
   private boolean connected;
   private boolean hangs;
@@ -91,6 +95,34 @@ public final class FakeVm implements AutoCloseable {
       disks.put("vd" + (char) ('a' + disks.size()), Chain.open(file, LayerFormat.QCOW2, OPTIONS));
     }
     FakeVmLink.VMS.put(name, this);
+  }
+
+  /// Gives it an identity and a stored definition that follows each switch, as under libvirt.
+  public FakeVm persistent() {
+    persistent = true;
+    disks.keySet().forEach(device -> defined.put(device, file(device)));
+    return this;
+  }
+
+  public boolean hasBlockJob() {
+    return !copies.isEmpty();
+  }
+
+  /// Ends a block copy: the target gets what it lacks, and becomes the device's file.
+  void pivot(String device, Path target) throws IOException {
+    Chain next = Chain.open(target, LayerFormat.QCOW2, OPTIONS);
+    ByteBuffer wanted = ByteBuffer.allocate(4096);
+    ByteBuffer found = ByteBuffer.allocate(4096);
+    for (long at = 0; at < next.size(); at += wanted.capacity()) {
+      disk(device).read(GuestOffset.of(at), wanted.clear());
+      next.read(GuestOffset.of(at), found.clear());
+      if (!wanted.flip().equals(found.flip())) {
+        next.write(GuestOffset.of(at), wanted);
+      }
+    }
+    next.flush();
+    disks.put(device, next).close();
+    defined.put(device, target);
   }
 
   public String address() {
@@ -276,6 +308,9 @@ public final class FakeVm implements AutoCloseable {
     try {
       for (NewLayer layer : layers) {
         disk(layer.disk().device()).addOverlay(layer.file());
+        if (persistent) {
+          defined.put(layer.disk().device(), layer.file());
+        }
       }
     } catch (IOException e) {
       throw new VmException("cannot open a layer: " + e.getMessage(), "", e);
@@ -434,6 +469,16 @@ public final class FakeVm implements AutoCloseable {
       if (!defined.isEmpty()) {
         layers.forEach(layer -> defined.put(layer.disk().device(), layer.file()));
       }
+    }
+
+    @Override
+    public @Nullable VmIdentity identity() {
+      return persistent ? new VmIdentity(name, name) : null;
+    }
+
+    @Override
+    public VmStorage storage() {
+      return new FakeStorage(FakeVm.this, this);
     }
 
     @Override

@@ -94,6 +94,12 @@ import java.util.Optional;
 /// @param parameter `int virTypedParamsGetInt(virTypedParameterPtr params, int nparams, const char
 ///   *name, int *value)`, which returns 0 where there is none of that name
 /// @param freeParameters `void virTypedParamsFree(virTypedParameterPtr params, int nparams)`
+/// @param blockCopy `int virDomainBlockCopy(virDomainPtr dom, const char *disk, const char
+///   *destxml, virTypedParameterPtr params, int nparams, unsigned int flags)`
+/// @param blockJob `int virDomainGetBlockJobInfo(virDomainPtr dom, const char *disk,
+///   virDomainBlockJobInfoPtr info, unsigned int flags)`, which returns 0 if there is no job
+/// @param endBlockJob `int virDomainBlockJobAbort(virDomainPtr dom, const char *disk, unsigned int
+///   flags)`
 /// @param free `void free(void *ptr)` of the C library
 record Library(
     MethodHandle errorCode,
@@ -145,6 +151,9 @@ record Library(
     MethodHandle job,
     MethodHandle parameter,
     MethodHandle freeParameters,
+    MethodHandle blockCopy,
+    MethodHandle blockJob,
+    MethodHandle endBlockJob,
     MethodHandle free) {
   static final String FILE = "libvirt.so.0";
 
@@ -212,6 +221,10 @@ record Library(
         returnsInt(libvirt, "virDomainGetJobStats", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virTypedParamsGetInt", ADDRESS, JAVA_INT, ADDRESS, ADDRESS),
         returnsNothing(libvirt, "virTypedParamsFree", ADDRESS, JAVA_INT),
+        returnsInt(
+            libvirt, "virDomainBlockCopy", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
+        returnsInt(libvirt, "virDomainGetBlockJobInfo", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainBlockJobAbort", ADDRESS, ADDRESS, JAVA_INT),
         returnsNothing(Linker.nativeLinker().defaultLookup(), "free", ADDRESS));
   }
 

@@ -3,6 +3,7 @@ package io.varve.ffi.libvirt;
 
 import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -67,6 +68,15 @@ public final class LibvirtDomain implements AutoCloseable {
 
   /// `VIR_DOMAIN_AFFECT_LIVE`
   private static final int AFFECT_LIVE = 1;
+
+  /// `VIR_DOMAIN_BLOCK_COPY_REUSE_EXT` and `…_TRANSIENT_JOB`
+  private static final int COPY_INTO_EXISTING = 2 | 4;
+
+  /// `VIR_DOMAIN_BLOCK_COPY_SHALLOW`
+  private static final int COPY_SHALLOW = 1;
+
+  /// `VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT`
+  private static final int PIVOT = 2;
 
   private final Library library;
   private MemorySegment pointer;
@@ -267,6 +277,49 @@ public final class LibvirtDomain implements AutoCloseable {
       }
       library.free(library.free(), entries);
       return snapshots;
+    }
+  }
+
+  /// `virDomainBlockCopy`: starts mirroring a disk into an existing image. The job ends when the
+  /// domain stops.
+  ///
+  /// @param xml a `disk` that describes the image
+  /// @param shallow copy only the top of the backing chain
+  public void blockCopy(String device, String xml, boolean shallow) throws LibvirtException {
+    MemorySegment domain = pointer();
+    int flags = COPY_INTO_EXISTING | (shallow ? COPY_SHALLOW : 0);
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment disk = arena.allocateFrom(device);
+      MemorySegment text = arena.allocateFrom(xml);
+      library.number(() ->
+          (int) library.blockCopy().invokeExact(domain, disk, text, MemorySegment.NULL, 0, flags));
+    }
+  }
+
+  /// `cur` and `end` of `virDomainBlockJobInfo`, which QEMU counts in bytes.
+  public record JobProgress(long done, long total) {}
+
+  /// `virDomainGetBlockJobInfo`: zeros if the disk has no job.
+  public JobProgress blockJob(String device) throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment disk = arena.allocateFrom(device);
+      // The type (padded), the bandwidth, cur and end.
+      MemorySegment info = arena.allocate(JAVA_LONG, 4);
+      library.number(() -> (int) library.blockJob().invokeExact(domain, disk, info, 0));
+      return new JobProgress(info.getAtIndex(JAVA_LONG, 2), info.getAtIndex(JAVA_LONG, 3));
+    }
+  }
+
+  /// `virDomainBlockJobAbort`: returns when the job has ended.
+  ///
+  /// @param pivot switch the disk to its copy, instead of cancelling that
+  public void endBlockJob(String device, boolean pivot) throws LibvirtException {
+    MemorySegment domain = pointer();
+    int flags = pivot ? PIVOT : 0;
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment disk = arena.allocateFrom(device);
+      library.number(() -> (int) library.endBlockJob().invokeExact(domain, disk, flags));
     }
   }
 

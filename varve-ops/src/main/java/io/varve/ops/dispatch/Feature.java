@@ -13,6 +13,7 @@ import io.varve.ops.files.FileHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
+import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
@@ -23,6 +24,7 @@ import io.varve.ops.vm.VmHandlers;
 enum Feature {
   VM,
   CLONE,
+  RELOCATE,
   DATA,
   DISK,
   FILES,
@@ -41,6 +43,7 @@ enum Feature {
   void register(Handlers handlers) {
     switch (this) {
       case VM -> VmHandlers.register(handlers);
+      case RELOCATE -> RelocateHandlers.register(handlers);
       case CLONE -> CloneHandlers.register(handlers);
       case DATA -> DataHandlers.register(handlers);
       case DISK -> DiskHandlers.register(handlers);

@@ -39,6 +39,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
+          adoptVm releaseVm
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
@@ -128,6 +129,7 @@ class RolesTest extends ApiTest {
       case "timeout" -> "0s";
       case "keep" -> "24h";
       case "path" -> "/";
+      case "domain" -> "qemu:///system?socket=" + folder.resolve("absent.sock") + "#new";
       case "address" -> "qmp:" + folder.resolve("absent.qmp");
       default -> "new";
     };

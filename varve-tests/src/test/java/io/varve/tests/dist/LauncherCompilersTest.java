@@ -53,6 +53,8 @@ class LauncherCompilersTest {
           "serve",
           "snapshot diff",
           "snapshot files",
+          "vm adopt",
+          "vm release",
           "upkeep");
 
   @TempDir static Path jdk;

@@ -21,6 +21,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Path;
@@ -319,6 +320,11 @@ final class LibvirtVm implements RunningVm {
       new StoredDefinition(domain).follow(layers, before);
       return true;
     });
+  }
+
+  @Override
+  public VmStorage storage() {
+    return new DomainStorage(domain, this::answer);
   }
 
   @Override

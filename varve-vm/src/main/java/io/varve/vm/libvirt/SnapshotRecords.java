@@ -39,7 +39,8 @@ record SnapshotRecords(Domain domain) {
     }
   }
 
-  private boolean find(String name, Order order) throws LibvirtException {
+  /// Applies an action to the record of that name. Returns false if there is none.
+  boolean find(String name, Order order) throws LibvirtException {
     boolean found = false;
     for (LibvirtSnapshot each : domain.calls().snapshots()) {
       try (each) {

@@ -49,7 +49,8 @@ final class SnapshotXml {
     return Xml.text(document);
   }
 
-  private static void switchTo(Element order, DefinedDisk disk, Path layer) {
+  /// Describes `layer` as the next file of a disk, for a snapshot or a block copy.
+  static void switchTo(Element order, DefinedDisk disk, Path layer) {
     order.setAttribute("type", "file");
     Element driver = Xml.add(order, "driver");
     driver.setAttribute("type", "qcow2");

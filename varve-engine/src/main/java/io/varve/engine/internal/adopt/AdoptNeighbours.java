@@ -15,9 +15,13 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -36,37 +40,70 @@ final class AdoptNeighbours {
     this.adopted = adopted;
   }
 
-  /// @return files that could not be read, and may be overlays
-  /// @throws io.varve.engine.RefusedException if there is one
-  List<Path> requireNone(List<Path> files) throws IOException {
-    Set<Path> folders = new HashSet<>();
-    for (Path file : files) {
-      Path folder = LayerFiles.folderOf(file);
-      if (folders.add(folder)) {
-        look(folder, files);
-      }
+  /// @throws io.varve.engine.RefusedException if another file is backed by one of these
+  void requireNone(List<Path> files) throws IOException {
+    for (Path file : beside(files)) {
+      requireStranger(file, files);
     }
-    return List.copyOf(unreadable);
   }
 
-  private void look(Path folder, List<Path> files) throws IOException {
-    int seen = 0;
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(folder)) {
-      for (Path file : all) {
-        if (++seen > MOST) {
-          throw AdoptScan.refused(
-              folder,
-              "it has more than " + MOST + " files, too many to look for others of the chain",
-              "Move the files of the chain into a directory of their own first.");
-        }
-        requireStranger(file, files);
+  /// The adopted files that something else reads, each with the reason.
+  ///
+  /// @param others files that are known to be in use, each with its user
+  Map<FileKey, String> readers(List<Path> files, Map<Path, String> others) throws IOException {
+    Map<Path, String> candidates = new LinkedHashMap<>(others);
+    for (Path file : beside(files)) {
+      if (Files.exists(file) && !adopted.contains(FileKey.of(file))) {
+        candidates.putIfAbsent(file, file.toString());
       }
     }
+    Map<FileKey, String> readers = new HashMap<>();
+    Set<FileKey> seen = new HashSet<>();
+    for (Map.Entry<Path, String> candidate : candidates.entrySet()) {
+      Path at = candidate.getKey();
+      while (at != null && Files.exists(at) && seen.add(FileKey.of(at))) {
+        if (adopted.contains(FileKey.of(at))) {
+          readers.put(FileKey.of(at), candidate.getValue() + " also uses it");
+        }
+        at = backingFileOf(at, files);
+      }
+    }
+    return readers;
+  }
+
+  /// A sentence for each file that could not be read, and may be an overlay.
+  List<String> unreadableNotes() {
+    return unreadable.stream()
+        .map(file -> file + " cannot be read; if the chain backs it, it will no longer open")
+        .toList();
+  }
+
+  /// Null if it has none, or if that cannot be determined.
+  ///
+  /// @param files candidates for a backing name that is not a plain path
+  @Nullable Path backingFileOf(Path file, List<Path> files) {
+    BackingReference backing = backingOf(file);
+    return backing == null ? null : baseOf(file, backing, files);
+  }
+
+  /// All entries of the directories of these files.
+  private static List<Path> beside(List<Path> files) throws IOException {
+    List<Path> all = new ArrayList<>();
+    for (Path folder : files.stream().map(LayerFiles::folderOf).distinct().toList()) {
+      List<Path> entries = LayerFiles.list(folder);
+      if (entries.size() > MOST) {
+        throw AdoptScan.refused(
+            folder,
+            "it has more than " + MOST + " files, too many to look for others of the chain",
+            "Move the files of the chain into a directory of their own first.");
+      }
+      all.addAll(entries);
+    }
+    return all;
   }
 
   private void requireStranger(Path file, List<Path> files) throws IOException {
-    BackingReference backing = backingOf(file);
-    Path base = backing == null ? null : baseOf(file, backing, files);
+    Path base = backingFileOf(file, files);
     if (base != null && adopted.contains(FileKey.of(base)) && !adopted.contains(FileKey.of(file))) {
       throw AdoptScan.refused(
           base,

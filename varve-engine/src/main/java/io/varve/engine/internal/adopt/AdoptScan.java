@@ -87,10 +87,9 @@ public final class AdoptScan {
       }
     }
     requireTops();
-    new AdoptNeighbours(found.keySet())
-        .requireNone(found.values().stream().map(Found::file).toList())
-        .forEach(file ->
-            notes.add(file + " cannot be read; if the chain backs it, it will no longer open"));
+    AdoptNeighbours neighbours = new AdoptNeighbours(found.keySet());
+    neighbours.requireNone(found.values().stream().map(Found::file).toList());
+    notes.addAll(neighbours.unreadableNotes());
     return toPlan();
   }
 
@@ -219,7 +218,7 @@ public final class AdoptScan {
             wayOfALayer(file, disk));
       }
       Resize.requireSize(layer.size());
-      requireSound(file, layer);
+      requireSound(context, file, layer);
       int inside = layer.info().snapshots();
       if (inside > 0) {
         notes.add(
@@ -270,7 +269,7 @@ public final class AdoptScan {
     }
   }
 
-  private void requireSound(Path file, Qcow2Layer layer) throws IOException {
+  static void requireSound(Context context, Path file, Qcow2Layer layer) throws IOException {
     if (layer.info().dirty()) {
       return;
     }

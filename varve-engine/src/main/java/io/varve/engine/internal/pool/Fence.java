@@ -419,6 +419,16 @@ public final class Fence implements AutoCloseable {
     }
   }
 
+  /// Gives a file a second name, without a flush. Returns false if the file system refuses.
+  public boolean addName(Path file, Path name) throws IOException {
+    Path link = newEntry();
+    if (!fenced("link", () -> link(file, link))) {
+      return false;
+    }
+    fenced("publish", () -> rename(link, name));
+    return true;
+  }
+
   /// Like [#replace], and the removal of the old name is durable too.
   public void move(Path from, Path to) throws IOException {
     replace(from, to);

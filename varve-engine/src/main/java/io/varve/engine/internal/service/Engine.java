@@ -10,6 +10,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Jobs;
 import io.varve.engine.Pools;
 import io.varve.engine.ProgressListener;
+import io.varve.engine.Relocations;
 import io.varve.engine.Schedules;
 import io.varve.engine.Snapshots;
 import io.varve.engine.Space;
@@ -132,6 +133,11 @@ public final class Engine
   @Override
   public Space space() {
     return space;
+  }
+
+  @Override
+  public Relocations relocations() {
+    return new RelocationsImpl(parts, vms);
   }
 
   @Override

@@ -152,7 +152,7 @@ final class ImageFiles {
     }
   }
 
-  private void requireOutside(Path target) {
+  void requireOutside(Path target) {
     List<PoolRow> pools = parts.context().read(tx -> tx.pools());
     for (PoolRow pool : pools) {
       if (pool.kind() == PoolKind.VIRTUAL

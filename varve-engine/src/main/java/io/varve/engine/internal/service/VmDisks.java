@@ -170,7 +170,7 @@ final class VmDisks {
         cure == null ? "Wait for it, then retry." : cure);
   }
 
-  private boolean hasIntents(String vm) {
+  boolean hasIntents(String vm) {
     return parts
         .context()
         .read(tx ->

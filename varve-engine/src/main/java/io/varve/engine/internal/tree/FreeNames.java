@@ -2,6 +2,7 @@
 package io.varve.engine.internal.tree;
 
 import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -12,6 +13,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.Set;
 
 /// Names of snapshots that a disk has not given away.
 public final class FreeNames {
@@ -42,5 +44,22 @@ public final class FreeNames {
           "a snapshot '" + found.address() + "@" + name + "' already exists",
           cure);
     }
+  }
+
+  /// A valid name that resembles one from another program, and is not among `taken`. It is added
+  /// there.
+  public static String derive(String given, Set<String> taken) {
+    String plain =
+        given
+            .strip()
+            .replaceAll("[^\\p{L}\\p{M}\\p{N}._-]+|\\.{2,}", "-")
+            .replaceFirst("^[._-]+", "");
+    String cut = plain.substring(0, Math.min(50, plain.length()));
+    String stem = Names.isValid(cut) ? cut : "snapshot";
+    String name = stem;
+    for (int i = 2; !taken.add(name); i++) {
+      name = stem + "-" + i;
+    }
+    return name;
   }
 }

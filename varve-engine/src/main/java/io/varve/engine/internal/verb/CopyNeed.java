@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /// The room that a copy of a disk takes in a store.
-final class CopyNeed {
+public final class CopyNeed {
   private static final int BLOCK = 1 << 16;
   private static final int PIECE = 32 * BLOCK;
 
@@ -29,7 +29,7 @@ final class CopyNeed {
 
   /// What a copy takes. Where the indexes tell of more than there is room for, and the data of
   /// less, it is the latter.
-  static long of(FreeSpaceGuard room, Chain from) throws IOException {
+  public static long of(FreeSpaceGuard room, Chain from) throws IOException {
     long most = with(dataBytes(from, Long.MAX_VALUE, false));
     if (most <= room.usable()) {
       return most;

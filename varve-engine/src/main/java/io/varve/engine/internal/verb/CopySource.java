@@ -6,9 +6,12 @@ import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DiskView;
+import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.WritableLayer;
 import io.varve.image.chain.Chain;
+import io.varve.image.diff.DiffApplier;
+import io.varve.image.diff.DiffOp;
 import io.varve.image.op.CopyOp;
 import io.varve.image.op.CopyResult;
 import io.varve.image.op.Progress;
@@ -25,13 +28,16 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Copies what an open chain shows into new files.
 public final class CopySource {
   private static final int MOST_THREADS = 4;
+  private static final int PIECE = 2 << 20;
 
   private final Context context;
 
@@ -147,11 +153,6 @@ public final class CopySource {
     }
   }
 
-  /// All that an open chain shows, into an empty layer; durable on return.
-  Copied whole(Chain from, WritableLayer target, String phase) throws IOException {
-    return copy(from, target, phase);
-  }
-
   private static Qcow2Layer openKept(Storage file) throws IOException {
     return Qcow2Layer.open(ForwardingStorage.handleOn(file), LayerFiles.readWrite());
   }
@@ -179,5 +180,49 @@ public final class CopySource {
 
   private static int threads() {
     return Math.clamp(Runtime.getRuntime().availableProcessors(), 1, MOST_THREADS);
+  }
+
+  /// Fills an empty layer so that it reads as `after`. Returns the bytes copied; durable on return.
+  ///
+  /// @param before the content of the layer's backing file: the backing chain of `after`, or
+  ///   another state of its top file. Null if the layer has none
+  public long onto(@Nullable Chain before, Chain after, Qcow2Layer layer, String phase)
+      throws IOException {
+    return before == null
+        ? copy(after, layer, phase).copied()
+        : change(before, after, layer, progress(layer, phase));
+  }
+
+  private static long change(Chain before, Chain after, Qcow2Layer layer, Progress progress)
+      throws IOException {
+    DiffOp.Sides sides = InsideTree.between(before, after);
+    // Not closed: the states belong to the image.
+    List<Layer> layers = new ArrayList<>(before.layers());
+    layers.addFirst(layer);
+    Chain target = Chain.of(layers);
+    ByteBuffer buffer = ByteBuffer.allocateDirect(PIECE);
+    long[] copied = new long[1];
+    DiffOp.ranges(
+        sides,
+        (start, length, zero) -> {
+          if (zero) {
+            DiffApplier.zero(target, start, length);
+          } else {
+            copy(sides.to(), target, start, length, buffer);
+            copied[0] += length;
+          }
+          progress.advance(start + length, after.size());
+        });
+    target.flush();
+    return copied[0];
+  }
+
+  private static void copy(Chain from, Chain to, long start, long length, ByteBuffer buffer)
+      throws IOException {
+    for (long at = start; at < start + length; at += buffer.limit()) {
+      buffer.clear().limit((int) Math.min(PIECE, start + length - at));
+      from.read(GuestOffset.of(at), buffer);
+      to.write(GuestOffset.of(at), buffer.flip());
+    }
   }
 }

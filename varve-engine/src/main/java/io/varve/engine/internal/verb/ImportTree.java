@@ -10,12 +10,8 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.verb.InsideTree.State;
-import io.varve.image.GuestOffset;
-import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffApplier;
 import io.varve.image.diff.DiffOp;
-import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -24,10 +20,8 @@ import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
@@ -35,7 +29,6 @@ import java.util.UUID;
 /// snapshots: each becomes a storage snapshot. A layer for each state is filled under a temporary
 /// name; then all get their own, the active layer last.
 public final class ImportTree extends StepListOperation<ImportTree.Imported> {
-  private static final int PIECE = 2 << 20;
 
   /// @param layers each before those on it, the one that takes writes last
   record Imported(UUID disk, List<UUID> layers) {}
@@ -153,45 +146,8 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
       try (Qcow2Layer layer = MakeDisk.openIn(file)) {
         State parent = state.parent();
         String phase = state.active() ? "import" : "import " + state.name();
-        return parent == null
-            ? copies.whole(state.view(), layer, phase).copied()
-            : change(parent.view(), state.view(), layer, context.progress(phase));
+        return copies.onto(parent == null ? null : parent.view(), state.view(), layer, phase);
       }
-    }
-  }
-
-  /// Puts on a new layer what one state has and the other has not. The base beneath it reads as the
-  /// other state does, which is open already.
-  private static long change(Chain before, Chain after, Qcow2Layer layer, Progress progress)
-      throws IOException {
-    DiffOp.Sides sides = InsideTree.between(before, after);
-    // Not closed: the states belong to the image.
-    List<Layer> layers = new ArrayList<>(before.layers());
-    layers.addFirst(layer);
-    Chain target = Chain.of(layers);
-    ByteBuffer buffer = ByteBuffer.allocateDirect(PIECE);
-    long[] copied = new long[1];
-    DiffOp.ranges(
-        sides,
-        (start, length, zero) -> {
-          if (zero) {
-            DiffApplier.zero(target, start, length);
-          } else {
-            copy(sides.to(), target, start, length, buffer);
-            copied[0] += length;
-          }
-          progress.advance(start + length, after.size());
-        });
-    target.flush();
-    return copied[0];
-  }
-
-  private static void copy(Chain from, Chain to, long start, long length, ByteBuffer buffer)
-      throws IOException {
-    for (long at = start; at < start + length; at += buffer.limit()) {
-      buffer.clear().limit((int) Math.min(PIECE, start + length - at));
-      from.read(GuestOffset.of(at), buffer);
-      to.write(GuestOffset.of(at), buffer.flip());
     }
   }
 }

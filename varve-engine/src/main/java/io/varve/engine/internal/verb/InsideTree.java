@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.verb;
 
-import io.varve.engine.Names;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.tree.FreeNames;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.diff.DiffOp;
@@ -68,7 +68,8 @@ final class InsideTree {
     taken.sort(Comparator.comparing(InternalSnapshot::takenAt));
     Set<String> names = new HashSet<>();
     for (InternalSnapshot snapshot : taken) {
-      tree.add(snapshot, image.snapshots().view(snapshot), freeName(snapshot.name(), names));
+      tree.add(
+          snapshot, image.snapshots().view(snapshot), FreeNames.derive(snapshot.name(), names));
     }
     tree.add(null, image, "");
     return tree.states;
@@ -91,7 +92,7 @@ final class InsideTree {
               states.isEmpty() ? null : states.getLast(),
               states.isEmpty() ? first : context.newId(),
               context.newId(),
-              depth == 0 ? "" : freeName(name, names),
+              depth == 0 ? "" : FreeNames.derive(name, names),
               depth == 0 ? context.now() : Files.getLastModifiedTime(file).toMillis()));
     }
     return states;
@@ -152,21 +153,5 @@ final class InsideTree {
     return more > 0
         ? new DiffOp.Sides(from, 0, to, more, false)
         : new DiffOp.Sides(from, 1, to, 1, true);
-  }
-
-  /// The name as it is where it is one for Varve; else what is left of it. QEMU gives a name twice.
-  private static String freeName(String given, Set<String> taken) {
-    String plain =
-        given
-            .strip()
-            .replaceAll("[^\\p{L}\\p{M}\\p{N}._-]+|\\.{2,}", "-")
-            .replaceFirst("^[._-]+", "");
-    String cut = plain.substring(0, Math.min(50, plain.length()));
-    String stem = Names.isValid(cut) ? cut : "snapshot";
-    String name = stem;
-    for (int i = 2; !taken.add(name); i++) {
-      name = stem + "-" + i;
-    }
-    return name;
   }
 }

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.relocate;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+
+/// The operations that move VMs and disks into, out of and between pools.
+public final class RelocateOperations {
+  public static final Operation<AdoptVm, RelocationReport> ADOPT_VM =
+      Operation.post("adoptVm", "/vm-adoptions", AdoptVm.class)
+          .requires(Permission.ADMINISTER, "Moves a libvirt VM with its disks into a pool")
+          .returns(RelocationReport.class);
+
+  public static final Operation<ReleaseVm, RelocationReport> RELEASE_VM =
+      Operation.post("releaseVm", "/vms/{vm}/release", ReleaseVm.class)
+          .requires(Permission.ADMINISTER, "Gives a libvirt VM standalone files and unregisters it")
+          .returns(RelocationReport.class);
+
+  private RelocateOperations() {}
+}

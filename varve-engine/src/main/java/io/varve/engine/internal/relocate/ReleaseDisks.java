@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.relocate;
+
+import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.StepListOperation;
+import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.verb.CopySource;
+import io.varve.engine.internal.vm.Runner;
+import io.varve.engine.internal.vm.VmConnector;
+import io.varve.engine.vm.VmDisk;
+import io.varve.image.chain.Chain;
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
+
+/// Switches the devices of a VM from their pool disks to standalone qcow2 files. The disks do not
+/// change.
+///
+/// A file is filled under a temporary name, and keeps that as a second name until the VM uses it.
+/// Recovery therefore deletes only a file that this operation created.
+public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released> {
+  /// @param from the disk's active layer
+  /// @param temporary beside `file`
+  record Released(UUID disk, String vm, String device, Path from, Path file, Path temporary) {
+    private Handover handover() {
+      return new Handover(vm, device, from, file);
+    }
+  }
+
+  /// A disk to release.
+  ///
+  /// @param content the disk, opened so that a VM which is off cannot start
+  public record Item(Resolver.Found found, VmDisk device, Chain content, Path file) {}
+
+  private final VmConnector runners;
+
+  public ReleaseDisks(Context context, Journal journal, VmConnector runners) {
+    super("vm-release", Released.class, context, journal);
+    this.runners = runners;
+  }
+
+  @Override
+  public boolean reachesOut() {
+    return true;
+  }
+
+  /// Releases them, under the locks of their families. No device is switched before all files are
+  /// complete.
+  public void release(Runner runner, List<Item> items, boolean running) throws IOException {
+    List<Released> all = items.stream().map(item -> intent(runner, item)).toList();
+    List<Journal.Part> parts = new ArrayList<>();
+    for (int i = 0; i < all.size(); i++) {
+      Resolver.Found found = items.get(i).found;
+      parts.add(part(found.site(), found.disk().family(), all.get(i)));
+    }
+    runAll(
+        this,
+        parts,
+        first -> {
+          first.onFailure(runner::close);
+          for (int i = 0; i < all.size(); i++) {
+            Released it = all.get(i);
+            Chain content = items.get(i).content;
+            first.step("fill", () -> fill(it, content, running));
+            if (running) {
+              first.step("mirror", () -> it.handover().copy(context, runner, false));
+            }
+          }
+          all.forEach(it -> first.step("switch", () -> it.handover().complete(runner, running)));
+          first.step(null, runner::close);
+        });
+  }
+
+  private Released intent(Runner runner, Item item) {
+    Path temporary = item.file.resolveSibling(".varve-" + context.newId() + PoolSite.UNFINISHED);
+    return new Released(
+        item.found.disk().id(),
+        runner.name(),
+        item.device.device(),
+        item.device.file(),
+        item.file,
+        temporary);
+  }
+
+  private void fill(Released it, Chain content, boolean running) throws IOException {
+    try (FileStorage file = FileStorage.create(it.temporary, LockMode.WRITER)) {
+      Ownership.of(it.from).giveTo(it.temporary);
+      if (running) {
+        Qcow2Create.create(file, Qcow2CreateOptions.ofSize(content.size()));
+      } else {
+        new CopySource(context).toQcow2File(content, file, null);
+      }
+      file.flush();
+    }
+    Files.createLink(it.file, it.temporary);
+    Directories.flush(LayerFiles.folderOf(it.file));
+  }
+
+  @Override
+  protected void list(Steps steps, Released it) {
+    AtomicReference<Handover.Outcome> found = new AtomicReference<>(Handover.Outcome.SWITCHED);
+    steps
+        .beforeRecovery(() -> found.set(it.handover().settle(context, runners)))
+        .onRollback("undo", () -> discard(it))
+        // Without the VM, the file may have its newest writes.
+        .commitPoint(() -> found.get() != Handover.Outcome.NOT_SWITCHED)
+        .step("define", () -> it.handover().updateDefinition(runners))
+        .step("publish", () -> delete(it.temporary))
+        .commit(_ -> {});
+  }
+
+  private static void discard(Released it) throws IOException {
+    if (Fence.isSameFile(it.temporary, it.file)) {
+      delete(it.file);
+    }
+    delete(it.temporary);
+  }
+
+  private static void delete(Path file) throws IOException {
+    if (Files.deleteIfExists(file)) {
+      Directories.flush(LayerFiles.folderOf(file));
+    }
+  }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.relocate;
+
+import io.varve.api.ApiException;
+import io.varve.api.relocate.AdoptVm;
+import io.varve.api.relocate.ReleaseVm;
+import io.varve.api.relocate.RelocateOperations;
+import io.varve.api.relocate.RelocatedDisk;
+import io.varve.api.relocate.RelocationReport;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
+import io.varve.ops.Addresses;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.vm.VmAddresses;
+import java.nio.file.Path;
+import java.util.List;
+
+/// The handlers of [RelocateOperations].
+public final class RelocateHandlers {
+  private RelocateHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(RelocateOperations.ADOPT_VM, RelocateHandlers::adopt);
+    handlers.add(RelocateOperations.RELEASE_VM, RelocateHandlers::release);
+  }
+
+  private static RelocationReport adopt(AdoptVm request, OperationContext context) {
+    VmAdoptSpec spec =
+        new VmAdoptSpec(
+            VmAddresses.LIBVIRT + request.domain(),
+            request.name(),
+            pool(request, context),
+            request.exclude(),
+            request.copy(),
+            request.dryRun());
+    return report(context.varve().relocations().adopt(spec));
+  }
+
+  private static String pool(AdoptVm request, OperationContext context) {
+    String pool = request.pool();
+    if (pool == null) {
+      List<String> pools = context.varve().pools().list().stream().map(PoolView::name).toList();
+      if (pools.size() != 1) {
+        throw ApiException.usage(
+            "`pool` is missing",
+            pools.isEmpty()
+                ? "create one first: varve pool create main DIR"
+                : "name one of: " + String.join(", ", pools));
+      }
+      pool = pools.getFirst();
+    }
+    context.concerns(pool);
+    return pool;
+  }
+
+  private static RelocationReport release(ReleaseVm request, OperationContext context) {
+    Relocation released =
+        context
+            .varve()
+            .relocations()
+            .release(request.vm(), Path.of(request.to()), request.dryRun());
+    released.disks().forEach(disk -> context.concerns(Addresses.pool(disk.from())));
+    return report(released);
+  }
+
+  private static RelocationReport report(Relocation relocation) {
+    return new RelocationReport(
+        relocation.vm(),
+        relocation.done(),
+        relocation.disks().stream()
+            .map(disk ->
+                new RelocatedDisk(
+                    disk.device(),
+                    disk.from(),
+                    disk.to(),
+                    disk.snapshots(),
+                    disk.copyBytes(),
+                    disk.blockCopy()))
+            .toList(),
+        relocation.excluded().stream()
+            .map(disk -> new ExcludedDisk(disk.device(), disk.source(), disk.writable()))
+            .toList(),
+        relocation.notes());
+  }
+}

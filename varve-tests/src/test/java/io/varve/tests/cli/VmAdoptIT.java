@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.GuestConsole;
+import io.varve.testkit.GuestNumbers;
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.QemuTools;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.json.JsonMapper;
+
+/// `vm adopt`, `vm move` and `vm release` with a real libvirt daemon.
+@Tag("interop")
+class VmAdoptIT {
+  private static LibvirtDaemon daemon;
+
+  private final QemuTools qemu = QemuTools.require();
+  private LibvirtBed bed;
+  private Cli cli;
+
+  @TempDir Path scratch;
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  @BeforeEach
+  void prepare() throws IOException {
+    bed = new LibvirtBed(daemon);
+    cli = bed.cli;
+  }
+
+  @AfterEach
+  void stopDomains() throws IOException {
+    bed.close();
+  }
+
+  private Path image(String name, String... options) throws IOException {
+    Path file = bed.folder.resolve(name);
+    List<String> words = new ArrayList<>(List.of("create", "-q"));
+    words.addAll(options.length == 0 ? List.of("-f", "qcow2") : List.of(options));
+    words.addAll(List.of(file.toString(), "32M"));
+    qemu.img(words.toArray(String[]::new)).ok();
+    LibvirtDaemon.give(file);
+    return file;
+  }
+
+  private Path overlay(String name, String base) throws IOException {
+    return image(name, "-f", "qcow2", "-b", base, "-F", "qcow2");
+  }
+
+  private void fill(Path file, int megabyte, int value) throws IOException {
+    qemu.io(file, List.of("write -P %d %dM 64k".formatted(value, megabyte)));
+  }
+
+  private void edit(String domain, String from, String to) throws IOException {
+    String xml = bed.stored(domain);
+    assertThat(xml).containsPattern(from);
+    bed.store(xml.replaceFirst(from, to));
+  }
+
+  private String adopt(String domain, String... options) {
+    return cli.ok(adoption(domain, options)).out();
+  }
+
+  private String[] adoption(String domain, String... options) {
+    return Stream.concat(
+            Stream.of("vm", "adopt", daemon.uri() + "#" + domain, "--pool", "p"),
+            Stream.of(options))
+        .toArray(String[]::new);
+  }
+
+  /// The first byte of each of the first four megabytes, as QEMU reads them.
+  private List<Integer> content(Path file) throws IOException {
+    Path raw = scratch.resolve("content");
+    qemu.img("convert", "-O", "raw", file.toString(), raw.toString()).ok();
+    byte[] bytes = Files.readAllBytes(raw);
+    return IntStream.range(0, 4).mapToObj(i -> (int) bytes[i << 20]).toList();
+  }
+
+  private Path snapshot(String address) {
+    return Path.of(
+        JsonMapper.shared()
+            .readTree(cli.ok("snapshot", "show", address, "--json").out())
+            .findValue("file")
+            .asString());
+  }
+
+  private static Object inode(Path file) throws IOException {
+    return Files.getAttribute(file, "unix:ino");
+  }
+
+  @Test
+  void aWritingGuestIsAdoptedAndReleased() throws IOException {
+    Path template = image("template.qcow2");
+    Path system = overlay("shop.qcow2", "template.qcow2");
+    Path data = image("data.raw", "-f", "raw");
+    daemon.define("other", overlay("other.qcow2", template.toString()));
+    daemon.defineGuest("shop", "", system, data);
+    edit("shop", "type='qcow2'(/>\\s*<source file='[^']*raw')", "type='raw'$1");
+    GuestConsole guest = daemon.console("shop");
+    bed.virsh("start", "shop");
+    guest.awaitProgress();
+    Object inode = inode(system);
+    byte[] shared = Files.readAllBytes(template);
+
+    assertThat(adopt("shop", "--dry-run")).contains("would be adopted", "p/shop-vdb", "it is raw");
+    assertThat(cli.ok("vm", "list").out()).doesNotContain("shop");
+    assertThat(adopt("shop")).contains("template, adopted", "VM 'other' also uses it");
+
+    assertThat(system).doesNotExist();
+    assertThat(inode(snapshot("shop@adopted"))).isEqualTo(inode);
+    assertThat(template).hasBinaryContent(shared);
+    assertThat(adopt("shop")).contains("vda is already disk p/shop");
+    guest.awaitProgress();
+    cli.ok("vm", "snapshot", "shop@one");
+    long one = GuestNumbers.requireWhole(scratch, snapshot("shop@one"), snapshot("shop-vdb@one"));
+    cli.ok("doctor");
+
+    Path out = Files.createDirectory(bed.folder.resolve("out"));
+    guest.awaitProgress();
+    cli.ok("vm", "release", "shop", "--to", out.toString());
+    guest.awaitProgress();
+    bed.virsh("destroy", "shop");
+    Path[] files = {out.resolve("shop.qcow2"), out.resolve("shop-vdb.qcow2")};
+    assertThat(bed.stored("shop")).contains(files[0].toString(), files[1].toString());
+    assertThat(qemu.img("info", files[0].toString()).ok().out()).doesNotContain("backing");
+    assertThat(GuestNumbers.requireWhole(scratch, files)).isGreaterThan(one);
+  }
+
+  @Test
+  void internalSnapshotsBecomeATreeWhileTheVmRuns() throws IOException {
+    Path file = image("mail.qcow2");
+    daemon.define("mail", file);
+    fill(file, 0, 1);
+    bed.virsh("snapshot-create-as", "mail", "fresh install", "as delivered");
+    fill(file, 1, 2);
+    bed.virsh("snapshot-create-as", "mail", "branch");
+    bed.virsh("snapshot-revert", "mail", "fresh install");
+    fill(file, 2, 3);
+    bed.virsh("snapshot-create-as", "mail", "trunk");
+    // The active layer must hide what its parent has here.
+    qemu.io(file, List.of("discard 0 64k"));
+    fill(file, 3, 4);
+    bed.start("mail");
+
+    assertThat(adopt("mail")).contains("it has internal snapshots", "block copy");
+
+    assertThat(bed.virsh("snapshot-list", "mail", "--name")).isBlank();
+    assertThat(cli.ok("snapshot", "show", "mail@fresh-install").out()).contains("as delivered");
+    assertThat(cli.ok("vm", "show", "mail").out()).contains("fresh-install", "branch", "trunk");
+    assertThat(content(snapshot("mail@branch"))).containsExactly(1, 2, 0, 0);
+    assertThat(content(snapshot("mail@trunk"))).containsExactly(1, 0, 3, 0);
+    assertThat(qemu.img("info", snapshot("mail@trunk").toString()).ok().out())
+        .contains(snapshot("mail@fresh-install").getFileName().toString());
+    bed.virsh("destroy", "mail");
+    assertThat(content(bed.file("mail"))).containsExactly(0, 0, 3, 4);
+    bed.start("mail");
+    cli.ok("doctor");
+  }
+
+  @Test
+  void externalSnapshotsKeepTheirNamesAndNothingIsCopied() throws IOException {
+    Path file = image("web.qcow2");
+    daemon.define("web", file);
+    Path medium = bed.image("install.iso");
+    bed.virsh("change-media", "web", "sda", medium.toString(), "--config");
+    fill(file, 0, 1);
+    bed.virsh("snapshot-create-as", "web", "installed", "--disk-only");
+    fill(bed.folder.resolve("web.installed"), 1, 2);
+    bed.start("web");
+    bed.virsh("snapshot-create-as", "web", "patched", "--disk-only");
+    bed.virsh("destroy", "web");
+    fill(bed.folder.resolve("web.patched"), 2, 3);
+
+    assertThat(adopt("web"))
+        .contains("copy: none", "installed, patched, adopted", "left out: sda (CD-ROM: " + medium);
+
+    assertThat(file).doesNotExist();
+    assertThat(bed.virsh("snapshot-list", "web", "--name")).isBlank();
+    assertThat(content(snapshot("web@installed"))).containsExactly(1, 0, 0, 0);
+    assertThat(content(bed.file("web"))).containsExactly(1, 2, 3, 0);
+    cli.ok("vm", "revert", "web@patched", "--yes");
+    assertThat(content(bed.file("web"))).containsExactly(1, 2, 0, 0);
+    bed.start("web");
+    cli.ok("doctor");
+  }
+
+  @Test
+  void anEncryptedDiskIsRefusedWithACommandThatWorks() throws IOException {
+    String secret = "0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f";
+    Path file =
+        image(
+            "vault.qcow2",
+            "--object",
+            "secret,id=s,data=open",
+            "-f",
+            "qcow2",
+            "-o",
+            "encrypt.format=luks,encrypt.key-secret=s,encrypt.iter-time=10");
+    Path xml = bed.folder.resolve("secret.xml");
+    Files.writeString(xml, "<secret><uuid>%s</uuid></secret>".formatted(secret));
+    bed.virsh("secret-define", xml.toString());
+    Path key = Files.writeString(bed.folder.resolve("key"), "open");
+    bed.virsh("secret-set-value", secret, "--file", key.toString(), "--plain");
+    daemon.define("vault", file);
+    edit(
+        "vault",
+        "<target dev='vda'",
+        "<encryption format='luks'><secret type='passphrase' uuid='%s'/></encryption>$0"
+            .formatted(secret));
+    bed.start("vault");
+
+    Cli.Result refused = cli.run(adoption("vault"));
+
+    assertThat(refused.code()).isNotZero();
+    Matcher cure =
+        Pattern.compile("virsh (blockcopy .*?--pivot)")
+            .matcher(refused.err().replaceAll("\\s+", " "));
+    assertThat(cure.find()).as(refused.err()).isTrue();
+    String plain = bed.folder.resolve("plain.qcow2").toString();
+    bed.virsh(cure.group(1).replace("DOMAIN", "vault").replace("FILE", plain).split(" "));
+    assertThat(adopt("vault")).contains("copy: none");
+    bed.virsh("destroy", "vault");
+    bed.start("vault");
+  }
+}
