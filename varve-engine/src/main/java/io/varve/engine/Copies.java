@@ -95,6 +95,12 @@ public interface Copies {
 
   /// See [Copies#begin]. For one thread.
   interface Run {
+    /// Whether to send the guest memory of the snapshots that have it. The choice is remembered for
+    /// each disk and destination; the default is not to.
+    default void includeMemory(boolean include) {
+      throw Unsupported.by(this, "replicate guest memory");
+    }
+
     /// Replicates disks to one destination. A disk that fails stops only the other disks of its VM.
     ///
     /// @param as name of the replica of a single disk; null for the disk's own name
@@ -109,8 +115,8 @@ public interface Copies {
 
   /// A connection to a receiver. For one thread.
   interface Connection extends AutoCloseable {
-    /// Sends the snapshots of the disk's current branch that the replica lacks, and moves the
-    /// replica to the last of them. An interrupted transfer resumes where it stopped.
+    /// Sends the snapshots and VM states that the replica lacks, and moves the replica to the
+    /// disk's current snapshot. An interrupted transfer resumes where it stopped.
     ///
     /// @param as name of the replica
     /// @param to the destination, for [Copies#list]

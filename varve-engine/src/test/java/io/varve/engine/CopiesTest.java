@@ -195,7 +195,7 @@ class CopiesTest {
   @Test
   void aCloneIsSentWholeWhereItsOriginalHasNoCopy() throws Exception {
     cloneOfNoise();
-    assertThat(sendClone(Long.MAX_VALUE).sentBytes()).isGreaterThan(6L * MIB);
+    assertThat(sendClone(Long.MAX_VALUE).sentBytes()).isEqualTo(6L * MIB);
     assertThat(there.readAll("clone")).isEqualTo(here.readAll("clone"));
   }
 
@@ -243,15 +243,23 @@ class CopiesTest {
   }
 
   @Test
-  void aBeginningThatIsOfAnotherStreamIsSentAnew() throws Exception {
+  void aPartialStreamOfAnOlderSenderResumesUnlessItDiffers() throws Exception {
     writeNoise(6 * MIB);
     snapshot("one");
-    assertThatThrownBy(() -> send(4L * MIB)).isInstanceOf(StoreException.class);
+    ReplicaLink older = new ReplicaLink(here, there).withoutTrees();
+    assertThatThrownBy(() -> older.breakingAfter(4L * MIB).send("a"))
+        .isInstanceOf(StoreException.class);
+    assertThat(older.send("a").resumedBytes()).isGreaterThan(3L * MIB);
+
+    here.write("a", 0, 1, 6 * MIB);
+    assertThatThrownBy(() -> older.breakingAfter(4L * MIB).send("a"))
+        .isInstanceOf(StoreException.class);
     Path part = TestBed.files(there.folder.resolve("receiving")).getFirst();
     byte[] bytes = Files.readAllBytes(part);
     bytes[1000]++;
     Files.write(part, bytes);
-    assertThat(send().resumedBytes()).isZero();
+
+    assertThat(older.send("a").resumedBytes()).isZero();
     assertThat(there.readAll("a")).isEqualTo(here.readAll("a"));
   }
 
@@ -374,7 +382,7 @@ class CopiesTest {
     there.varve.copies().receive(TestBed.POOL, "a", new ByteArrayInputStream(in), out);
     assertThat(out.toString(StandardCharsets.UTF_8).lines())
         .satisfiesExactly(
-            line -> assertThat(line).isEqualTo("varve-copy 1 clones follows"),
+            line -> assertThat(line).isEqualTo("varve-copy 1 clones trees"),
             line -> assertThat(line).startsWith("refused NOT_ALLOWED_HERE"),
             line -> assertThat(line).isEqualTo("end new"));
   }

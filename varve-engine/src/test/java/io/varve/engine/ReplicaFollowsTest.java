@@ -102,11 +102,11 @@ class ReplicaFollowsTest {
 
   @Test
   void anOlderPeerFollowsARevertThroughANewSnapshot() {
-    ReplicaLink older = link.withoutFollows();
-    assertThat(older.send("a").warnings()).isEmpty();
+    ReplicaLink older = link.withoutTrees();
+    assertThat(older.send("a").warnings()).singleElement().asString().contains("times");
     here.varve.snapshots().revert(at("a@good"), null);
     CopyOutcome outcome = older.send("a");
-    assertThat(outcome.warnings()).singleElement().asString().contains("older Varve");
+    assertThat(outcome.warnings()).anyMatch(each -> each.contains("to another branch"));
     assertThat(there.read("a", 0)).isEqualTo(1);
     assertThat(there.varve.snapshots().show(at("a@" + outcome.snapshot())).parent())
         .as("an older receiver only moves along one branch")
@@ -130,9 +130,9 @@ class ReplicaFollowsTest {
 
   @Test
   void anOlderReceiverGetsARenamedDiskAgain() {
-    link.withoutFollows().send("a");
+    link.withoutTrees().send("a");
     here.varve.disks().rename(at("a"), "b");
-    assertThat(link.withoutFollows().send("b").warnings().getFirst()).contains("cannot rename");
+    assertThat(link.withoutTrees().send("b").warnings().getFirst()).contains("cannot rename");
     assertThat(there.read("b", 0)).isEqualTo(2);
   }
 
@@ -233,7 +233,7 @@ class ReplicaFollowsTest {
     change(there.withDisk("own", MIB), "own", 5, "released");
     there.varve.clones().fast(at("a@good"), "own-clone");
     here.withDisk("other", MIB);
-    for (ReplicaLink each : List.of(link, link.withoutFollows())) {
+    for (ReplicaLink each : List.of(link, link.withoutTrees())) {
       for (String name : List.of("own", "own-clone")) {
         assertThatThrownBy(() -> each.send("a", name, "there:p/" + name))
             .hasMessageContaining("is not a replica");

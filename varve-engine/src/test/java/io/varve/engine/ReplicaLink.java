@@ -2,6 +2,8 @@
 package io.varve.engine;
 
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.Replicas;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,12 +15,16 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /// Connects a sender to the pool `p` of a receiver, over pipes.
 final class ReplicaLink {
@@ -27,28 +33,49 @@ final class ReplicaLink {
   private final TestBed sender;
   private final Varve receiver;
   private final UnaryOperator<String> filter;
+  private final @Nullable String name;
+  private final long limit;
 
   ReplicaLink(TestBed sender, TestBed receiver) {
-    this(sender, receiver.varve, UnaryOperator.identity());
+    this(sender, receiver.varve, UnaryOperator.identity(), null, Long.MAX_VALUE);
   }
 
-  private ReplicaLink(TestBed sender, Varve receiver, UnaryOperator<String> filter) {
+  private ReplicaLink(
+      TestBed sender,
+      Varve receiver,
+      UnaryOperator<String> filter,
+      @Nullable String name,
+      long limit) {
     this.sender = sender;
     this.receiver = receiver;
     this.filter = filter;
+    this.name = name;
+    this.limit = limit;
   }
 
-  /// The same link without the `follows` feature: each side takes the other for an older version.
-  ReplicaLink withoutFollows() {
-    return new ReplicaLink(
-        sender,
-        receiver,
-        text ->
-            text.replace(" follows\n", "\n").replaceAll(" [0-9a-f-]{36}%2F[0-9a-f-]{36}\n", "\n"));
+  /// The same link without the `trees` feature: each side takes the other for an older version.
+  ReplicaLink withoutTrees() {
+    return filtered(text ->
+        text.replace(" trees\n", "\n").replaceAll(" [0-9a-f-]{36}%2F[0-9a-f-]{36}\n", "\n"));
+  }
+
+  /// Changes each write of either side, as ISO 8859-1 text.
+  ReplicaLink filtered(UnaryOperator<String> change) {
+    return new ReplicaLink(sender, receiver, change, name, limit);
   }
 
   ReplicaLink receivedBy(Varve other) {
-    return new ReplicaLink(sender, other, filter);
+    return new ReplicaLink(sender, other, filter, name, limit);
+  }
+
+  /// With an ssh key whose command has `--sender`.
+  ReplicaLink as(String senderName) {
+    return new ReplicaLink(sender, receiver, filter, senderName, limit);
+  }
+
+  /// The connection breaks when either side has written this much.
+  ReplicaLink breakingAfter(long bytes) {
+    return new ReplicaLink(sender, receiver, filter, name, bytes);
   }
 
   CopyOutcome send(String disk) {
@@ -91,36 +118,73 @@ final class ReplicaLink {
   }
 
   private <T> T with(Function<Copies.Connection, T> work) {
+    return talk(
+        (in, out) -> Replicas.of(receiver).receive(TestBed.POOL, null, name, in, out),
+        (in, out) -> {
+          try (Copies.Connection connection = sender.varve.copies().connect(in, out)) {
+            return work.apply(connection);
+          }
+        });
+  }
+
+  /// Reads the replicas from the sender's side.
+  <T> T read(Function<ReplicaReader, T> work) {
+    return talk(
+        (in, out) -> Replicas.of(receiver).serve(TestBed.POOL, name, in, out),
+        (in, out) -> {
+          try (ReplicaReader reader = Replicas.of(sender.varve).open(in, out, out)) {
+            return work.apply(reader);
+          }
+        });
+  }
+
+  /// Copies replicas into the sender's pool, with memory.
+  Map<UUID, DiskAddress> fetch(Map<String, String> names) {
+    return read(reader -> Replicas.of(sender.varve).fetch(reader, names, TestBed.POOL, true));
+  }
+
+  private <T> T talk(
+      BiConsumer<InputStream, OutputStream> server,
+      BiFunction<InputStream, OutputStream, T> client) {
     try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
       Pipe there = Pipe.open();
       Pipe back = Pipe.open();
-      Future<Boolean> received =
+      Future<Boolean> served =
           thread.submit(() -> {
             try (InputStream in = Channels.newInputStream(there.source());
-                OutputStream out = filtered(back)) {
-              receiver.copies().receive(TestBed.POOL, null, in, out);
+                OutputStream out = output(back)) {
+              server.accept(in, out);
               return true;
             }
           });
       T result;
       try (InputStream in = Channels.newInputStream(back.source());
-          OutputStream out = filtered(there);
-          Copies.Connection connection = sender.varve.copies().connect(in, out)) {
-        result = work.apply(connection);
+          OutputStream out = output(there)) {
+        result = client.apply(in, out);
       }
-      received.get();
+      if (limit == Long.MAX_VALUE) {
+        served.get();
+      }
       return result;
     } catch (IOException | InterruptedException | ExecutionException e) {
       throw new AssertionError(e);
     }
   }
 
-  private OutputStream filtered(Pipe pipe) {
+  private OutputStream output(Pipe pipe) {
     return new FilterOutputStream(Channels.newOutputStream(pipe.sink())) {
+      private long left = limit;
+
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         String text = new String(bytes, offset, length, StandardCharsets.ISO_8859_1);
-        out.write(filter.apply(text).getBytes(StandardCharsets.ISO_8859_1));
+        byte[] changed = filter.apply(text).getBytes(StandardCharsets.ISO_8859_1);
+        out.write(changed, 0, Math.clamp(left, 0, changed.length));
+        left -= changed.length;
+        if (left < 0) {
+          out.close();
+          throw new IOException("Broken pipe");
+        }
       }
     };
   }

@@ -15,7 +15,6 @@ public record Replica(
     @Doc("Number of snapshots that it lacks.") int behind,
     @Doc("Why the last attempt failed.") @Nullable String problem,
     @Doc("True if every upkeep updates it.") boolean follows,
-    @Doc("Snapshots that are not replicated because they are not on the current branch.")
-        List<String> omitted,
+    @Doc("Snapshots outside the current branch that the replica lacks.") List<String> omitted,
     @Doc("True if another home updates it on every upkeep and this one does not.")
         boolean followedElsewhere) {}

@@ -3,6 +3,7 @@ package io.varve.api.copy;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
 
 @Doc("Replicates a disk, a pool or a VM.")
 public record SendDisks(
@@ -11,5 +12,7 @@ public record SendDisks(
     @Doc("`POOL` on the server, or `HOST:POOL` through ssh, which needs the admin role.") String to,
     @Doc("Also replicate on every upkeep.") boolean follow,
     @Doc("Send only existing snapshots.") boolean noSnapshot,
+    @Doc("Whether to send saved guest memory, now and later; absent keeps the last choice.")
+        @Nullable Boolean memory,
     @Doc("Ssh may ask for a password; only for a command that runs in its own process.") @JsonIgnore
         boolean interactive) {}

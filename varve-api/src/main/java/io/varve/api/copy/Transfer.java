@@ -20,5 +20,4 @@ public record Transfer(
     @Doc("True if the disk has not changed since that snapshot.") boolean upToDate,
     @Doc("What was left out or done differently.") List<String> warnings,
     @Doc("Why the replica was not moved to that snapshot.") @Nullable String problem,
-    @Doc("Snapshots that are not replicated because they are not on the current branch.")
-        List<String> omitted) {}
+    @Doc("Snapshots outside the current branch that the replica lacks.") List<String> omitted) {}

@@ -16,11 +16,13 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.engine.replica.Replicas;
 import io.varve.ops.copy.Destination;
 import io.varve.ops.copy.TransferResults;
 import io.varve.ops.dispatch.Problems;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -37,6 +39,7 @@ import picocli.CommandLine.Parameters;
     subcommands = {
       CopyGroup.Send.class,
       CopyGroup.Receive.class,
+      CopyGroup.Serve.class,
       CopyGroup.ListAll.class,
       CopyGroup.Forget.class,
     },
@@ -60,9 +63,9 @@ final class CopyGroup {
         "changes, and an interrupted transfer resumes. A disk that may have changed is",
         "snapshotted first; the disks of a VM are sent from one atomic snapshot.",
         "",
-        "A replica follows its source through reverts and renames. Snapshots that were",
-        "sent before a revert stay on the receiver. Only the current branch is sent; the",
-        "output names the snapshots that this leaves out.",
+        "A replica has every branch of the tree, with times and descriptions, and follows",
+        "reverts and renames. For a VM it has the definition, UEFI variables and TPM",
+        "state of each snapshot. The output names what an older receiver cannot store.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -83,12 +86,18 @@ final class CopyGroup {
     @Option(names = "--no-snapshot", description = "send only existing snapshots")
     boolean none;
 
+    @Option(
+        names = "--memory",
+        negatable = true,
+        description = "also send the memory of snapshots that have it; remembered for later runs")
+    @Nullable Boolean memory;
+
     @Override
     void run(Session session) {
       Transfers result =
           session.call(
               CopyOperations.SEND,
-              new SendDisks(what, to, follow, none, session.terminal().tty().err()));
+              new SendDisks(what, to, follow, none, memory, session.terminal().tty().err()));
       List<String> lines = new ArrayList<>();
       for (Transfer transfer : result.copies()) {
         lines.add(transfer.disk() + ": " + TransferResults.describe(transfer, session::size));
@@ -115,7 +124,7 @@ final class CopyGroup {
   }
 
   private static String omitted(List<String> snapshots) {
-    return "not replicated (not on the current branch): @" + String.join(", @", snapshots);
+    return "the replica lacks these snapshots of other branches: @" + String.join(", @", snapshots);
   }
 
   /// Receives disks.
@@ -138,6 +147,12 @@ final class CopyGroup {
     @Parameters(index = "0", paramLabel = "POOL[/DISK]")
     String pool = "";
 
+    @Option(
+        names = "--sender",
+        paramLabel = "NAME",
+        description = "record new replicas under this name; no other sender can use or read them")
+    @Nullable String sender;
+
     @Override
     void run(Session session) {
       if (session.terminal().tty().in()) {
@@ -146,10 +161,52 @@ final class CopyGroup {
             "run this on the sending host: varve disk send DISK HOST:" + pool);
       }
       Destination place = Destination.parse(pool);
-      session
-          .varve()
-          .copies()
-          .receive(place.pool(), place.disk(), session.terminal().in(), session.terminal().out());
+      Replicas.of(session.varve())
+          .receive(
+              place.pool(),
+              place.disk(),
+              sender,
+              session.terminal().in(),
+              session.terminal().out());
+    }
+  }
+
+  /// Serves replicas for reading.
+  @Command(
+      name = "serve",
+      description = {
+        "Lets another host read its replicas through ssh, to restore or verify them.",
+        "It changes nothing, and shows no disk that is not a replica. Give it its own key,",
+        "with this before it in authorized_keys:",
+        "",
+        "  restrict,command=\"varve copy serve main --sender vmhost\"",
+        "",
+        "The reading host selects that key with VARVE_SSH_READ='ssh -T -i KEY'.",
+      },
+      footerHeading = "%nExamples:%n",
+      footer = {
+        "  varve copy serve main                    # all replicas in the pool main",
+        "  varve copy serve main --sender vmhost    # only those of this sender",
+      })
+  static final class Serve extends Action {
+    @Parameters(index = "0", paramLabel = "POOL")
+    String pool = "";
+
+    @Option(
+        names = "--sender",
+        paramLabel = "NAME",
+        description = "only the replicas created by 'disk receive --sender NAME'")
+    @Nullable String sender;
+
+    @Override
+    void run(Session session) {
+      if (session.terminal().tty().in()) {
+        throw new UsageException(
+            "standard input is a terminal, not another Varve",
+            "put this command into authorized_keys: see varve help copy serve");
+      }
+      Replicas.of(session.varve())
+          .serve(pool, sender, session.terminal().in(), session.terminal().out());
     }
   }
 

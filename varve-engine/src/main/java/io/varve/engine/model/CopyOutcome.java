@@ -18,8 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param upToDate that snapshot was taken by this run, or the disk is proved unchanged since
 /// @param warnings what was left out or done differently, one sentence each
 /// @param problem why the replica was not moved to `snapshot`, or null; also one of the warnings
-/// @param omitted names of the snapshots that the replica lacks and will not get, because they are
-///   not on the disk's current branch
+/// @param omitted names of the snapshots outside the disk's current branch that the replica lacks
 public record CopyOutcome(
     String disk,
     @Nullable String copy,

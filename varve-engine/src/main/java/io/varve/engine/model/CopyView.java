@@ -15,8 +15,7 @@ import org.jspecify.annotations.Nullable;
 ///   unless the replica is on the disk's current snapshot
 /// @param problem why the last attempt failed, or null
 /// @param following upkeep updates it on every run
-/// @param omitted names of the snapshots that the replica lacks and will not get, because they are
-///   not on the disk's current branch
+/// @param omitted names of the snapshots outside the disk's current branch that the replica lacks
 /// @param followedElsewhere another home follows it and this one does not, as after a pool has
 ///   moved. `varve disk send DISK TO --follow` connects it here
 public record CopyView(

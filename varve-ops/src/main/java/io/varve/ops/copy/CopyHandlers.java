@@ -81,7 +81,12 @@ public final class CopyHandlers {
     Results results = new Results(to, new ArrayList<>(), new LinkedHashMap<>());
     Copies.Snapshotting policy =
         request.noSnapshot() ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
-    new ReplicationRound(context, disks, policy, !request.interactive()).send(disks, to, results);
+    ReplicationRound round = new ReplicationRound(context, disks, policy, !request.interactive());
+    Boolean memory = request.memory();
+    if (memory != null) {
+      round.includeMemory(memory);
+    }
+    round.send(disks, to, results);
     List<String> warnings = List.of();
     if (request.follow()) {
       varve.copies().follow(request.what(), to.toString(), true);
@@ -135,7 +140,10 @@ public final class CopyHandlers {
   /// Parses a destination and checks that the caller may use it. The engine's view is not enough:
   /// upkeep follows a destination with its own rights.
   private static Destination destination(String text, OperationContext context) {
-    Destination to = Destination.parse(text);
+    return authorized(Destination.parse(text), context);
+  }
+
+  static Destination authorized(Destination to, OperationContext context) {
     if (to.host() != null) {
       Authorization.require(context.caller(), Permission.ADMINISTER, "an ssh target");
     } else {

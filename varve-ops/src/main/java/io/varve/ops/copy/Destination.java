@@ -56,17 +56,22 @@ public record Destination(
     return "varve disk receive " + pool + (disk == null ? "" : "/" + disk);
   }
 
+  /// The command that reads the replicas there.
+  String reader() {
+    return "varve copy serve " + pool;
+  }
+
   /// The ssh command line.
   ///
   /// @param ssh the program with options of its own
-  List<String> command(String ssh) {
+  List<String> command(String ssh, String remote) {
     List<String> command = new ArrayList<>(List.of(ssh.strip().split("\\s+")));
     if (port != null) {
       command.addAll(List.of("-p", port));
     }
     // Beginning with a letter or a digit, user and host are never taken for an option.
     command.add(String.valueOf(host).replaceFirst("\\[(.*)\\]$", "$1"));
-    command.add(receiver());
+    command.add(remote);
     return command;
   }
 

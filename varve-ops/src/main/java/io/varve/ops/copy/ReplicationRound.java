@@ -24,6 +24,10 @@ final class ReplicationRound {
     this.batch = batch;
   }
 
+  void includeMemory(boolean include) {
+    run.includeMemory(include);
+  }
+
   void send(List<String> disks, Destination place, Copies.Listener listener) throws IOException {
     Copies.Listener recording =
         new Copies.Listener() {
@@ -38,15 +42,16 @@ final class ReplicationRound {
             record(disk, place, why);
           }
         };
-    ReceiverLink link;
+    PeerLink.Connected<Copies.Connection> link;
     try {
-      link = ReceiverLink.open(context, place, batch);
+      link = PeerLink.toReceiver(context, place, batch);
     } catch (VarveException e) {
       disks.forEach(disk -> recording.failed(disk, e));
       return;
     }
-    try (link) {
-      run.send(link.connection(), disks, place.disk(), place.toString(), recording);
+    try (PeerLink _ = link.link();
+        Copies.Connection connection = link.client()) {
+      run.send(connection, disks, place.disk(), place.toString(), recording);
     }
   }
 

@@ -49,7 +49,7 @@ public final class TransferResults {
         .formatted(
             Count.of(transfer.sent().size(), "snapshot"),
             transfer.to(),
-            transfer.sent().getLast(),
+            transfer.snapshot(),
             size.apply(transfer.sentBytes()),
             transfer.resumedBytes() == 0
                 ? ""

@@ -43,7 +43,7 @@ class CopyHandlersTest {
 
   private Transfers follow(Caller caller, String to) {
     return bed.call(
-        caller, CopyOperations.SEND, new SendDisks("main/shop", to, true, false, false));
+        caller, CopyOperations.SEND, new SendDisks("main/shop", to, true, false, null, false));
   }
 
   @Test
@@ -55,7 +55,7 @@ class CopyHandlersTest {
             bed.call(
                 operator,
                 CopyOperations.SEND,
-                new SendDisks("none", "localhost:main", false, false, false)))
+                new SendDisks("none", "localhost:main", false, false, null, false)))
         .hasMessageContaining("an ssh target requires the role admin");
     assertThatThrownBy(() ->
             bed.call(

@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 class DestinationTest {
   @Test
   void aPlaceIsNeverAnOptionOfSsh() {
-    assertThat(Destination.parse("backup@nas:main/shop").command("ssh"))
+    Destination parsed = Destination.parse("backup@nas:main/shop");
+    assertThat(parsed.command("ssh", parsed.receiver()))
         .containsExactly("ssh", "backup@nas", "varve disk receive main/shop");
     for (String place : new String[] {"-Ffile@nas:main", "-nas:main", "ssh://-Ffile@nas/main"}) {
       assertThatExceptionOfType(ApiException.class)

@@ -92,7 +92,7 @@ class ScheduleHandlersTest {
 
   @Test
   void replicationIsAuditedWhetherItSucceedsOrFails() throws IOException {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, false));
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
     assertThat(upkeepInAnHour(false).ok()).isTrue();
     Files.move(folder.resolve("usb"), folder.resolve("unplugged"));
     assertThat(upkeepInAnHour(false).exitCode()).isEqualTo(1);

@@ -111,7 +111,7 @@ class OverviewTest {
     snapshot("old");
     pass(Duration.ofMinutes(1));
     snapshot("new");
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, false));
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false));
     write(2);
     pass(Duration.ofMinutes(5));
 
@@ -157,7 +157,7 @@ class OverviewTest {
 
   @Test
   void aReplicaIsStaleOnceItHasBeenBehindForADay() {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, false));
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
     snapshot("later");
     assertThat(attention()).isEmpty();
     pass(Duration.ofHours(27));

@@ -103,7 +103,7 @@ class ReplicationCliTest {
   }
 
   @Test
-  void snapshotsOnAnAbandonedBranchAreNamedUnlessTheyWereReplicated() {
+  void snapshotsOnAnAbandonedBranchAreNamedUntilTheyAreReplicated() {
     ok("snapshot create main/shop@old");
     write("main/shop", 'B');
     ok("snapshot create main/shop@sent");
@@ -111,13 +111,15 @@ class ReplicationCliTest {
     write("main/shop", 'C');
     ok("snapshot create main/shop@missed");
     ok("snapshot revert main/shop@old --yes");
-    for (String command : new String[] {"copy list", "disk send main/shop usb", "copy list"}) {
-      assertThat(ok(command).out()).containsPattern("not replicated[^@]*@missed\n");
-      assertThat(ok(command + " --json").json().at("/copies/0/omitted").toString())
-          .isEqualTo("[\"missed\"]");
-    }
-    Cli.Result upkeep = ok("upkeep");
-    assertThat(upkeep.out() + upkeep.err()).doesNotContain("missed");
+    assertThat(ok("copy list").out()).containsPattern("the replica lacks[^@]*@missed\n");
+    assertThat(ok("copy list --json").json().at("/copies/0/omitted").toString())
+        .isEqualTo("[\"missed\"]");
+
+    ok("upkeep");
+
+    assertThat(ok("copy list").out()).doesNotContain("missed");
+    assertThat(read("usb/shop@missed")).isEqualTo("C");
+    assertThat(read("usb/shop")).isEqualTo("A");
   }
 
   @Test

@@ -43,6 +43,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
@@ -54,23 +55,22 @@ public final class ApplyStream {
   private final EngineComponents parts;
   private final DiskAddress target;
   private final ApplySpec spec;
-  private final @Nullable SnapshotRow branchPoint;
+  private final @Nullable Instant taken;
   private final PendingRemark remark;
 
   public ApplyStream(EngineComponents parts, DiskAddress target, ApplySpec spec) {
-    this(parts, target, spec, null, PendingRemark.NONE);
+    this(parts, target, spec, PendingRemark.NONE, null);
   }
 
-  /// @param branchPoint lets the stream of a whole disk start a new branch of an existing disk, on
-  ///   this snapshot. None of the snapshot's content shows in the result
+  /// @param taken the time of the new snapshot; null for now
   public ApplyStream(
       EngineComponents parts,
       DiskAddress target,
       ApplySpec spec,
-      @Nullable SnapshotRow branchPoint,
-      PendingRemark remark) {
+      PendingRemark remark,
+      @Nullable Instant taken) {
     this.remark = remark;
-    this.branchPoint = branchPoint;
+    this.taken = taken;
     this.parts = parts;
     this.target = target;
     this.spec = spec;
@@ -114,9 +114,7 @@ public final class ApplyStream {
       return outcome(found, there.name(), true, moveOn(there), stream, false);
     }
     Policy.require(parts.context(), found.site(), Verb.STORAGE_SNAPSHOT);
-    if (branchPoint == null) {
-      requireBase(header, found);
-    }
+    requireBase(header, found);
     return receive(stream, origin, found);
   }
 
@@ -207,10 +205,7 @@ public final class ApplyStream {
       throws IOException {
     DiffHeader header = stream.header();
     String name = snapshotName(header);
-    SnapshotRow base =
-        branchPoint != null
-            ? branchPoint
-            : new StreamBase(parts, before, header, spec.trustBase()).find();
+    SnapshotRow base = new StreamBase(parts, before, header, spec.trustBase()).find();
     // To be the base, the disk may have been kept as a snapshot just now.
     Resolver.Found found = parts.resolver().again(before.disk().id(), target);
     boolean move = !spec.stay();
@@ -227,9 +222,7 @@ public final class ApplyStream {
                 baseAddress,
                 again ->
                     parts.sources().open(again, baseAddress, false, UnaryOperator.identity()))) {
-      if (header.hasBase()) {
-        requireSize(opened.chain().size(), header);
-      }
+      requireSize(opened.chain().size(), header);
       LayerRow layer = parts.context().read(tx -> Layers.require(tx, base.layer()));
       ReceiveSnapshot.Plan plan =
           new ReceiveSnapshot.Plan(
@@ -242,18 +235,14 @@ public final class ApplyStream {
               origin,
               Overlays.shape(
                   found.site(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()),
-              remark);
+              remark,
+              taken);
       parts
           .receive()
           .receive(
               plan,
               opened,
-              chain -> {
-                if (!header.hasBase()) {
-                  DiffApplier.zero(chain, 0, chain.size());
-                }
-                fill(parts.context(), found.site().folder(), stream, chain);
-              },
+              chain -> fill(parts.context(), found.site().folder(), stream, chain),
               tx -> requireFree(tx, found, name));
     }
     boolean moved = move && moveTo(found, name, base);
@@ -294,7 +283,8 @@ public final class ApplyStream {
             origin,
             Qcow2CreateOptions.ofSize(header.toSize())
                 .withExtendedL2(Overlays.extendedL2(site, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)),
-            remark);
+            remark,
+            taken);
     parts
         .receive()
         .receive(

@@ -31,6 +31,7 @@ public final class PendingRemark {
   private static final String VM = "vm";
   private static final String VM_DISKS = "vm-disks";
   private static final String REPLICA_OF = "replica-of";
+  private static final String SENDER = "sender";
 
   private final Args values;
 
@@ -80,16 +81,26 @@ public final class PendingRemark {
     return new PendingRemark(new Args().with(ORIGIN, RemarkRow.Origin.REPLICATION));
   }
 
-  /// Records the disk as a replica.
+  /// For the copy of a snapshot.
   ///
-  /// @param source null for an older sender
-  /// @param automatic when the sender took the snapshot, if it did so automatically
-  public static PendingRemark received(@Nullable SourceId source, @Nullable Instant automatic) {
+  /// @param automatic when the original was taken, if no user took it
+  public static PendingRemark copied(String description, @Nullable Instant automatic) {
     return new PendingRemark(
         new Args()
-            .with(REPLICA_OF, source == null ? "" : source)
+            .with(DESCRIPTION, description.isBlank() ? null : description.strip())
             .with(ORIGIN, automatic == null ? null : RemarkRow.Origin.SCHEDULE)
             .with(TAKEN, StoredValues.millis(automatic)));
+  }
+
+  /// Also records the disk as a replica.
+  ///
+  /// @param source null for an older sender
+  /// @param sender the name to record for a new replica, or null
+  public PendingRemark received(@Nullable SourceId source, @Nullable String sender) {
+    return new PendingRemark(
+        Args.decode(values.encode())
+            .with(REPLICA_OF, source == null ? "" : source)
+            .with(SENDER, sender));
   }
 
   /// The value for the journal; null if there is nothing to commit.
@@ -115,7 +126,8 @@ public final class PendingRemark {
 
     String source = values.textOrNull(REPLICA_OF);
     if (source != null) {
-      ReplicaRow.update(tx, disk, source.isEmpty() ? null : SourceId.parse(source), null);
+      SourceId id = source.isEmpty() ? null : SourceId.parse(source);
+      ReplicaRow.update(tx, disk, row -> row.withSource(id).withSender(values.textOrNull(SENDER)));
     } else if (mark.taken() != null) {
       ScheduleRunRow.ROWS.in(tx, disk.pool()).put(new ScheduleRunRow(disk.id(), mark.taken()));
     }
@@ -124,7 +136,11 @@ public final class PendingRemark {
   private static RemarkRow.Mark mark(CatalogTx tx, Args values, DiskRow disk, String name) {
     RemarkRow.Origin origin = RemarkRow.Origin.of(String.valueOf(values.textOrNull(ORIGIN)));
     return switch (origin) {
-      case USER -> RemarkRow.Mark.NONE;
+      // The name shows later whether a received snapshot was renamed here.
+      case USER ->
+          values.textOrNull(REPLICA_OF) == null
+              ? RemarkRow.Mark.NONE
+              : new RemarkRow.Mark(origin, name, null, 0, "");
       case REPLICATION -> new RemarkRow.Mark(origin, name, null, 0, "");
       case SCHEDULE -> {
         String vm = values.textOrNull(VM);

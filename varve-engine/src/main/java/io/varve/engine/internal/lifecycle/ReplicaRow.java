@@ -6,13 +6,21 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.row.RowType;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// Marks a disk on the receiver as a replica.
 ///
 /// @param source null if the sender did not identify itself
 /// @param base the snapshot that the replica was last moved to, which retention keeps
-public record ReplicaRow(UUID disk, @Nullable SourceId source, @Nullable UUID base) {
+/// @param sender the name under which it was created, from the ssh key's command; null for none
+/// @param vm the name of the source disk's VM; null for none
+public record ReplicaRow(
+    UUID disk,
+    @Nullable SourceId source,
+    @Nullable UUID base,
+    @Nullable String sender,
+    @Nullable String vm) {
   public static final RowType<ReplicaRow> ROWS =
       RowType.<ReplicaRow>of(
               "replica",
@@ -20,12 +28,18 @@ public record ReplicaRow(UUID disk, @Nullable SourceId source, @Nullable UUID ba
               (row, out) ->
                   out.id(row.disk)
                       .text(row.source == null ? null : row.source.toString())
-                      .id(row.base),
+                      .id(row.base)
+                      .text(row.sender)
+                      .text(row.vm),
               in -> {
                 UUID disk = in.id();
                 String source = in.textOrNull();
                 return new ReplicaRow(
-                    disk, source == null ? null : SourceId.parse(source), in.idOrNull());
+                    disk,
+                    source == null ? null : SourceId.parse(source),
+                    in.idOrNull(),
+                    in.textOrNull(),
+                    in.textOrNull());
               })
           .ownedBy(ReplicaRow::disk);
 
@@ -33,15 +47,30 @@ public record ReplicaRow(UUID disk, @Nullable SourceId source, @Nullable UUID ba
     return ROWS.in(tx, disk.pool()).get(disk.id());
   }
 
-  /// Creates or updates the row of a disk. A null argument keeps the stored value.
-  public static void update(
-      CatalogTx tx, DiskRow disk, @Nullable SourceId source, @Nullable UUID base) {
-    ReplicaRow stored = of(tx, disk).orElse(new ReplicaRow(disk.id(), null, null));
-    ROWS.in(tx, disk.pool())
-        .put(
-            new ReplicaRow(
-                disk.id(),
-                source == null ? stored.source : source,
-                base == null ? stored.base : base));
+  public static ReplicaRow empty(UUID disk) {
+    return new ReplicaRow(disk, null, null, null, null);
+  }
+
+  /// Creates or updates the row of a disk.
+  public static void update(CatalogTx tx, DiskRow disk, UnaryOperator<ReplicaRow> change) {
+    ROWS.in(tx, disk.pool()).put(change.apply(of(tx, disk).orElse(empty(disk.id()))));
+  }
+
+  /// Null keeps the stored source.
+  public ReplicaRow withSource(@Nullable SourceId changed) {
+    return changed == null ? this : new ReplicaRow(disk, changed, base, sender, vm);
+  }
+
+  public ReplicaRow withBase(@Nullable UUID changed) {
+    return new ReplicaRow(disk, source, changed, sender, vm);
+  }
+
+  /// Null keeps the stored name.
+  public ReplicaRow withSender(@Nullable String changed) {
+    return changed == null ? this : new ReplicaRow(disk, source, base, changed, vm);
+  }
+
+  public ReplicaRow withVm(@Nullable String changed) {
+    return new ReplicaRow(disk, source, base, sender, changed);
   }
 }

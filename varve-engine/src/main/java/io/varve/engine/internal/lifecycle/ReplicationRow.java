@@ -15,13 +15,15 @@ import org.jspecify.annotations.Nullable;
 /// @param followed some home updates the replica during upkeep
 /// @param name the replica's name; empty if unknown
 /// @param problem why the last attempt failed; empty if it succeeded
+/// @param memory the guest's memory is sent with the snapshots that have it
 public record ReplicationRow(
     UUID disk,
     String destination,
     boolean followed,
     String name,
     Position position,
-    String problem) {
+    String problem,
+    boolean memory) {
   public static final RowType<ReplicationRow> ROWS =
       RowType.<ReplicationRow>of(
               "replication",
@@ -35,7 +37,8 @@ public record ReplicationRow(
                       .flag(row.position.pending)
                       .texts(row.position.others.stream().map(UUID::toString).toList())
                       .number(StoredValues.millis(row.position.time))
-                      .text(row.problem),
+                      .text(row.problem)
+                      .flag(row.memory),
               in ->
                   new ReplicationRow(
                       in.id(),
@@ -47,7 +50,8 @@ public record ReplicationRow(
                           in.flag(),
                           in.texts().stream().map(UUID::fromString).toList(),
                           StoredValues.time(in.numberOrNull())),
-                      StoredValues.printable(in.text())))
+                      StoredValues.printable(in.text()),
+                      Boolean.parseBoolean(in.textOrNull())))
           .ownedBy(ReplicationRow::disk);
 
   /// What the receiver has.
@@ -66,7 +70,7 @@ public record ReplicationRow(
   /// The state before anything was sent.
   public static ReplicationRow empty(UUID disk, String destination) {
     return new ReplicationRow(
-        disk, destination, false, "", new Position(null, false, List.of(), null), "");
+        disk, destination, false, "", new Position(null, false, List.of(), null), "", false);
   }
 
   /// The rows of a pool, without those of disks in the trash.
@@ -81,18 +85,22 @@ public record ReplicationRow(
   }
 
   public ReplicationRow withFollowed(boolean changed) {
-    return new ReplicationRow(disk, destination, changed, name, position, problem);
+    return new ReplicationRow(disk, destination, changed, name, position, problem, memory);
   }
 
   public ReplicationRow withName(String changed) {
-    return new ReplicationRow(disk, destination, followed, changed, position, problem);
+    return new ReplicationRow(disk, destination, followed, changed, position, problem, memory);
   }
 
   public ReplicationRow withPosition(Position changed) {
-    return new ReplicationRow(disk, destination, followed, name, changed, problem);
+    return new ReplicationRow(disk, destination, followed, name, changed, problem, memory);
   }
 
   public ReplicationRow withProblem(String changed) {
-    return new ReplicationRow(disk, destination, followed, name, position, changed);
+    return new ReplicationRow(disk, destination, followed, name, position, changed, memory);
+  }
+
+  public ReplicationRow withMemory(boolean changed) {
+    return new ReplicationRow(disk, destination, followed, name, position, problem, changed);
   }
 }

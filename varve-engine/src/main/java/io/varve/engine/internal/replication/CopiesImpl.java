@@ -3,6 +3,7 @@ package io.varve.engine.internal.replication;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
@@ -17,6 +18,9 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Run;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.Replicas;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -24,11 +28,13 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// Implements [Copies].
-public final class CopiesImpl implements Copies {
+/// Implements [Copies] and [Replicas].
+public final class CopiesImpl implements Copies, Replicas {
   private final EngineComponents parts;
   private final EngineServices services;
   private final Schedules schedules;
@@ -45,7 +51,8 @@ public final class CopiesImpl implements Copies {
 
   @Override
   public Connection connect(InputStream in, OutputStream out) {
-    return Problems.guard(() -> Sender.open(parts, services, schedules, new WireProtocol(in, out)));
+    return Problems.guard(
+        () -> Sender.open(parts, services, schedules, new WireProtocol(in, out, "the receiver")));
   }
 
   @Override
@@ -55,7 +62,59 @@ public final class CopiesImpl implements Copies {
 
   @Override
   public void receive(String pool, @Nullable String disk, InputStream in, OutputStream out) {
-    Receiver.serve(parts, services, parts.resolver().pool(pool), disk, in, out);
+    receive(pool, disk, null, in, out);
+  }
+
+  @Override
+  public void receive(
+      String pool,
+      @Nullable String disk,
+      @Nullable String sender,
+      InputStream in,
+      OutputStream out) {
+    Problems.guard(() -> {
+      ReplicaPool target =
+          new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, checked(sender));
+      new Receiver(target, new WireProtocol(in, out, "the sender")).run();
+      return true;
+    });
+  }
+
+  private static @Nullable String checked(@Nullable String sender) {
+    return sender == null ? null : Names.check("sender", sender);
+  }
+
+  @Override
+  public ReplicaReader open(String pool) {
+    return Problems.guard(() -> LocalReader.ofReplicas(parts, parts.resolver().pool(pool), null));
+  }
+
+  @Override
+  public ReplicaReader open(InputStream in, OutputStream out, Closeable transport) {
+    return Problems.guard(
+        () -> new RemoteReader(new WireProtocol(in, out, "the replica's host"), transport));
+  }
+
+  @Override
+  public ReplicaReader openDisks(List<DiskAddress> disks) {
+    return LocalReader.ofDisks(parts, List.copyOf(disks));
+  }
+
+  @Override
+  public void serve(String pool, @Nullable String sender, InputStream in, OutputStream out) {
+    Problems.guard(() -> {
+      LocalReader reader =
+          LocalReader.ofReplicas(parts, parts.resolver().pool(pool), checked(sender));
+      new ReadServer(reader, new WireProtocol(in, out, "the reader")).run();
+      return true;
+    });
+  }
+
+  @Override
+  public Map<UUID, DiskAddress> fetch(
+      ReplicaReader source, Map<String, String> names, String pool, boolean memory) {
+    return Problems.guard(() ->
+        new TreeFetch(parts, services, source, parts.resolver().pool(pool)).run(names, memory));
   }
 
   @Override

@@ -17,16 +17,18 @@ import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Updates the replica of one disk: [#open] finds it, [#send] transfers the missing snapshots, and
-/// [#finish] moves it to the last of them. The steps are separate so that the replicas of a VM move
-/// only when all of them have the snapshot.
+/// Updates the replica of one disk: [#open] finds it, [#send] transfers the current branch,
+/// [#finish] moves the replica to its end, and [#sendBranches] transfers the rest of the tree. The
+/// steps are separate so that the replicas of a VM move only when all of them have the snapshot.
 final class DiskTransfer {
   private final EngineComponents parts;
   private final EngineServices services;
@@ -39,11 +41,16 @@ final class DiskTransfer {
   private final List<String> sent = new ArrayList<>();
 
   /// The snapshots that the replica has, by their ids here.
+  private final SequencedMap<UUID, Sender.Entry> entries = new LinkedHashMap<>();
+
+  /// These, and those that the receiver has deleted, which are not sent again.
   private final Set<UUID> received = new HashSet<>();
 
+  private Set<UUID> own = Set.of();
+  private boolean moved;
+  private boolean described;
   private String name;
   private SourceHistory history = new SourceHistory(List.of(), null);
-  private List<String> omitted = List.of();
   private @Nullable String problem;
   private Sender.Listing listing = Sender.Listing.NONE;
   private @Nullable SnapshotView head;
@@ -84,13 +91,54 @@ final class DiskTransfer {
         new ReplicaLookup(parts.context(), sender, disk, to, warnings).find(name);
     name = target.name();
     listing = target.listing();
-    received.addAll(listing.snapshots().keySet());
+    entries.putAll(listing.snapshots());
+    if (sender.supports(WireProtocol.TREES) && listing.exists()) {
+      // The receiver knows the snapshots of a restored or moved disk by their origins.
+      Replica.origins(parts.context(), disk)
+          .forEach((id, origin) -> {
+            Sender.Entry entry = listing.snapshots().get(origin);
+            if (entry != null) {
+              entries.putIfAbsent(id, entry);
+            }
+          });
+    }
+    received.addAll(entries.keySet());
+  }
+
+  String name() {
+    return name;
+  }
+
+  /// One of the disk's own snapshots on the receiver; null if it is not there.
+  Sender.@Nullable Entry entry(UUID snapshot) {
+    return own.contains(snapshot) ? entries.get(snapshot) : null;
+  }
+
+  boolean sentAny() {
+    return !sent.isEmpty();
+  }
+
+  boolean sendsMemory() {
+    return book.sendsMemory(disk, to);
+  }
+
+  void setMemory(boolean memory) {
+    book.setMemory(disk, to, memory);
+  }
+
+  private UUID idThere(UUID snapshot) {
+    Sender.Entry entry = entries.get(snapshot);
+    return entry == null ? snapshot : entry.id();
+  }
+
+  private Sender.Base base(SnapshotView view) {
+    return new Sender.Base(idThere(view.id()), SourceHistory.address(view), "");
   }
 
   /// True if the replica can follow only through a new snapshot. An older receiver moves a replica
   /// only to a snapshot that it has just received.
   boolean needsNewSnapshot() {
-    if (sender.supports(WireProtocol.FOLLOWS)) {
+    if (sender.supports(WireProtocol.TREES)) {
       return false;
     }
     SourceHistory now = SourceHistory.of(services, address());
@@ -106,33 +154,93 @@ final class DiskTransfer {
   void send(@Nullable SnapshotView newest) throws IOException {
     head = newest;
     history = SourceHistory.of(services, address());
-    omitted = book.omitted(disk, history, received);
+    own = history.all().stream().map(SnapshotView::id).collect(Collectors.toSet());
+    if (sender.supports(WireProtocol.TREES) && listing.exists()) {
+      received.addAll(book.everSent(disk, to, history));
+      relabel();
+    }
     if (newest == null) {
       return;
     }
     List<SnapshotView> branch = history.upTo(newest);
     int known = branch.size() - 1;
-    while (known >= 0 && !listing.has(branch.get(known).id())) {
+    while (known >= 0 && !entries.containsKey(branch.get(known).id())) {
       known--;
     }
     common = known < 0 ? null : branch.get(known).name();
     List<SnapshotView> missing = branch.subList(known + 1, branch.size());
-    Sender.Base base = known < 0 ? baseOffBranch() : Sender.Base.of(branch.get(known));
-    if (!sender.supports(WireProtocol.FOLLOWS) && listing.exists()) {
+    Sender.Base base = known < 0 ? baseOffBranch() : base(branch.get(known));
+    if (!sender.supports(WireProtocol.TREES) && listing.exists()) {
       base = baseForOlderReceiver(branch, base, !missing.isEmpty());
     }
     for (SnapshotView next : missing) {
       take(base, next);
-      base = Sender.Base.of(next);
+      // An interrupted run resumes from here.
+      record(next, false);
+      base = base(next);
+    }
+  }
+
+  /// Updates names and descriptions. One rename can free the name for another.
+  private void relabel() throws IOException {
+    boolean renamed = true;
+    while (renamed) {
+      renamed = false;
+      for (SnapshotView view : history.all()) {
+        Sender.Entry there = entries.get(view.id());
+        String description = there == null ? "" : book.description(disk, view);
+        if (there != null
+            && (!there.name().equals(view.name()) || !there.description().equals(description))) {
+          Sender.Entry wanted = there.with(view.name(), description);
+          String now = sender.label(name, source, wanted, book.isAutomatic(disk, view));
+          entries.put(view.id(), there.with(now, description));
+          renamed |= now.equals(view.name()) && !now.equals(there.name());
+        }
+      }
+    }
+  }
+
+  /// Sends the snapshots outside the current branch, parents first.
+  void sendBranches() throws IOException {
+    Set<UUID> ancestors = new HashSet<>();
+    for (SnapshotView view : history.all().reversed()) {
+      if (entries.containsKey(view.id()) && !ancestors.contains(view.id())) {
+        history.upTo(view).forEach(each -> ancestors.add(each.id()));
+      }
+    }
+    received.addAll(ancestors);
+    Set<SnapshotView> temporary = new HashSet<>(book.temporary(disk, history.all()));
+    for (SnapshotView leaf : history.all()) {
+      if (received.contains(leaf.id()) || temporary.contains(leaf)) {
+        continue;
+      }
+      Sender.Base base = null;
+      for (SnapshotView next : history.upTo(leaf)) {
+        if (!received.contains(next.id()) && !temporary.contains(next)) {
+          take(base == null ? baseOffBranch() : base, next);
+          record(head == null ? next : head, moved);
+        }
+        base = entries.containsKey(next.id()) ? base(next) : base;
+      }
     }
   }
 
   private void take(Sender.@Nullable Base base, SnapshotView next) throws IOException {
+    String description = book.description(disk, next);
     Sender.Sent done =
-        sender.take(
+        sender.put(
             new Sender.Step(
-                name, source, base, next, book.taken(disk, next), book.isAutomatic(disk, next)));
+                name,
+                source,
+                base,
+                next,
+                book.taken(disk, next),
+                book.isAutomatic(disk, next),
+                description));
     copy = done.snapshot();
+    String stored = done.snapshot().substring(done.snapshot().indexOf('@') + 1);
+    entries.put(next.id(), new Sender.Entry(next.id(), stored, description, 0, false));
+    described |= !description.isEmpty();
     sent.add(next.name());
     received.add(next.id());
     sentBytes += done.sentBytes();
@@ -142,18 +250,16 @@ final class DiskTransfer {
           "@%s is stored as %s, because its name is not available there"
               .formatted(next.name(), done.snapshot()));
     }
-    // An interrupted run resumes from here.
-    record(next, false);
   }
 
   /// The base if no snapshot of the current branch has been replicated: one on an abandoned branch,
   /// or one of the disk that this is a fast clone of. Null to send the whole disk.
   private Sender.@Nullable Base baseOffBranch() throws IOException {
-    for (UUID id : listing.snapshots().sequencedKeySet().reversed()) {
+    for (UUID id : entries.sequencedKeySet().reversed()) {
       SnapshotView abandoned = history.find(id);
       if (abandoned != null) {
-        common = abandoned.name();
-        return Sender.Base.of(abandoned);
+        common = common == null && sent.isEmpty() ? abandoned.name() : common;
+        return base(abandoned);
       }
     }
     List<SnapshotRow> backing = parts.context().read(tx -> Beneath.of(tx, disk.disk()));
@@ -172,7 +278,7 @@ final class DiskTransfer {
               .formatted(
                   name,
                   disk.address(),
-                  sender.supports(WireProtocol.FOLLOWS)
+                  sender.supports(WireProtocol.TREES)
                       ? "its source was not recorded"
                       : "the receiver's older Varve cannot continue the replica of a recreated"
                           + " disk"),
@@ -204,7 +310,9 @@ final class DiskTransfer {
     for (SnapshotRow row : backing) {
       if (there.has(row.id())) {
         return new Sender.Base(
-            row.id(), addressOf(row), replica + "@" + there.snapshots().get(row.id()));
+            row.id(),
+            addressOf(row),
+            replica + "@" + Objects.requireNonNull(there.snapshots().get(row.id())).name());
       }
     }
     return null;
@@ -238,20 +346,27 @@ final class DiskTransfer {
     if (!follows) {
       problem = warnings.getLast();
     }
-    return sends && position != null ? Sender.Base.of(position) : base;
+    return sends && position != null ? base(position) : base;
   }
 
-  void finish() throws IOException {
+  /// @param vm the name of the disk's VM, or empty
+  void finish(String vm) throws IOException {
     SnapshotView newest = head;
     if (newest == null) {
       return;
     }
-    if (!sender.supports(WireProtocol.FOLLOWS)) {
+    if (!sender.supports(WireProtocol.TREES)) {
       record(newest, problem == null);
+      if (!sent.isEmpty()) {
+        warnings.add(
+            "the receiver runs an older Varve that does not keep the %s of snapshots"
+                .formatted(described ? "times and descriptions" : "times"));
+      }
       return;
     }
     UUID before = book.base(disk, to);
-    Sender.Head result = sender.head(name, newest.id(), source);
+    Sender.Head result = sender.head(name, idThere(newest.id()), source, vm);
+    moved = result.moved();
     if (!result.moved()) {
       problem =
           "the replica was changed on the receiver and stays as it is; to discard those changes,"
@@ -286,6 +401,6 @@ final class DiskTransfer {
         upToDate,
         List.copyOf(warnings),
         problem,
-        omitted);
+        book.omitted(disk, history, received));
   }
 }

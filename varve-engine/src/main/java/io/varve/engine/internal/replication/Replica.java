@@ -6,6 +6,7 @@ import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
@@ -13,48 +14,52 @@ import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.SequencedMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// A disk on the receiver that a sender may update.
-///
-/// A disk is a replica if it has a [ReplicaRow], or a received snapshot of its own, as replicas of
-/// older versions and disks seeded with `disk apply` do. A sender sees only received snapshots, by
-/// their ids at the source.
+/// A disk that receives snapshots, as it was when it was read. Its snapshots are known by their ids
+/// at the source.
 final class Replica {
-
   private final EngineComponents parts;
   private final Resolver.Found found;
-  private final @Nullable SourceId recorded;
-  private final SequencedMap<UUID, SnapshotRow> received;
+  private final @Nullable ReplicaRow row;
+  private final SequencedMap<UUID, SnapshotRow> received = new LinkedHashMap<>();
+  private final boolean hasSnapshots;
 
-  private Replica(
-      EngineComponents parts,
-      Resolver.Found found,
-      @Nullable SourceId recorded,
-      SequencedMap<UUID, SnapshotRow> received) {
+  private Replica(EngineComponents parts, Resolver.Found found) throws IOException {
     this.parts = parts;
     this.found = found;
-    this.recorded = recorded;
-    this.received = received;
+    Context context = parts.context();
+    List<SnapshotRow> own = context.read(tx -> tx.snapshots(found.disk().id()));
+    List<SnapshotRow> rows =
+        new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())).reversed());
+    rows.addAll(own);
+    for (SnapshotRow each : rows) {
+      UUID origin = CopyOfSnapshot.origin(context, found.site(), each);
+      if (origin != null) {
+        received.putLast(origin, each);
+      }
+    }
+    this.hasSnapshots = !own.isEmpty();
+    this.row = context.read(tx -> ReplicaRow.of(tx, found.disk())).orElse(null);
   }
 
-  /// @param sender null for an older sender, which does not identify itself
-  /// @return null if there is no such disk
-  /// @throws RefusedException if the disk is not a replica of this sender
-  static @Nullable Replica find(
-      EngineComponents parts, DiskAddress address, @Nullable SourceId sender) {
+  /// Null if there is no such disk.
+  static @Nullable Replica find(EngineComponents parts, DiskAddress address) {
     try {
-      return parts.verbs().opening(address, found -> read(parts, found, sender));
+      return require(parts, address);
     } catch (NotFoundException e) {
       if (e.code() == ProblemCode.DISK_NOT_FOUND) {
         return null;
@@ -63,108 +68,135 @@ final class Replica {
     }
   }
 
-  /// As [#find], for a disk that must exist.
-  static Replica require(EngineComponents parts, DiskAddress address, @Nullable SourceId sender) {
-    return parts.verbs().opening(address, found -> read(parts, found, sender));
+  static Replica require(EngineComponents parts, DiskAddress address) {
+    return parts.verbs().opening(address, found -> new Replica(parts, found));
   }
 
-  private static Replica read(
-      EngineComponents parts, Resolver.Found found, @Nullable SourceId sender) throws IOException {
-    Context context = parts.context();
-    UUID id = found.disk().id();
-    List<SnapshotRow> rows =
-        new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())).reversed());
-    rows.addAll(context.read(tx -> tx.snapshots(id)));
-    SequencedMap<UUID, SnapshotRow> received = new LinkedHashMap<>();
-    for (SnapshotRow row : rows) {
-      UUID origin = CopyOfSnapshot.origin(context, found.site(), row);
+  /// The origin of each received snapshot of a disk, by its id.
+  static Map<UUID, UUID> origins(Context context, Resolver.Found disk) throws IOException {
+    Map<UUID, UUID> origins = new HashMap<>();
+    for (SnapshotRow each : context.read(tx -> tx.snapshots(disk.disk().id()))) {
+      UUID origin = CopyOfSnapshot.origin(context, disk.site(), each);
       if (origin != null) {
-        received.putLast(origin, row);
+        origins.put(each.id(), origin);
       }
     }
-    ReplicaRow stored = context.read(tx -> ReplicaRow.of(tx, found.disk())).orElse(null);
-    if (stored == null && received.values().stream().noneMatch(row -> row.disk().equals(id))) {
-      throw foreign(found, "is not a replica");
-    }
-    SourceId recorded = stored == null ? null : stored.source();
-    if (recorded != null && sender != null && !recorded.isSameSender(sender)) {
-      throw foreign(found, "is the replica of a disk in another pool");
-    }
-    return new Replica(parts, found, recorded, received);
+    return origins;
   }
 
-  private static RefusedException foreign(Resolver.Found found, String what) {
+  static DiskAddress addressOf(Context context, PoolSite site, SnapshotRow snapshot) {
+    String disk = context.read(tx -> Layers.requireDisk(tx, snapshot.disk())).name();
+    return new DiskAddress(site.row().name(), disk, snapshot.name());
+  }
+
+  /// Checks that a sender may use this disk. It is a replica if it has a [ReplicaRow], or a
+  /// received snapshot of its own, as replicas of older versions and disks seeded with `disk apply`
+  /// do.
+  ///
+  /// @param sender the name from the ssh key's command, if it has one
+  /// @param source null if the request does not name one
+  Replica admit(@Nullable String sender, @Nullable SourceId source) {
+    if (row == null && received.values().stream().noneMatch(this::owns)) {
+      throw foreign("is not a replica");
+    }
+    if (row != null && row.sender() != null && !row.sender().equals(sender)) {
+      throw foreign("is the replica of another sender");
+    }
+    SourceId recorded = source();
+    if (recorded != null && source != null && !recorded.isSameSender(source)) {
+      throw foreign("is the replica of a disk in another pool");
+    }
+    return this;
+  }
+
+  RefusedException foreign(String what) {
     return new RefusedException(
         ProblemCode.DISK_EXISTS,
         "disk '" + found.address() + "' " + what,
         "Rename that disk on the receiver, or send to another name (POOL/NAME).");
   }
 
-  /// The received snapshots of the replica and of the disks that it is a fast clone of, by their
-  /// ids at the source, oldest first.
+  DiskRow disk() {
+    return found.disk();
+  }
+
+  @Nullable ReplicaRow row() {
+    return row;
+  }
+
+  @Nullable SourceId source() {
+    return row == null ? null : row.source();
+  }
+
+  /// The received snapshots of the disk and of those that it is a fast clone of, by their ids at
+  /// the source, oldest first.
   SequencedMap<UUID, SnapshotRow> received() {
     return received;
   }
 
-  @Nullable SourceId source() {
-    return recorded;
+  boolean owns(SnapshotRow snapshot) {
+    return snapshot.disk().equals(found.disk().id());
+  }
+
+  boolean hasSnapshots() {
+    return hasSnapshots;
   }
 
   /// @throws RefusedException if the replica did not receive that snapshot
   SnapshotRow snapshot(UUID origin) {
-    SnapshotRow row = received.get(origin);
-    if (row == null) {
-      throw notReceived(origin);
+    SnapshotRow snapshot = received.get(origin);
+    if (snapshot == null) {
+      throw new RefusedException(
+          ProblemCode.NOT_THE_BASE,
+          "replica '" + found.address() + "' has not received snapshot " + origin,
+          "Send again.");
     }
-    return row;
+    return snapshot;
   }
 
-  DiskAddress addressOf(SnapshotRow row) {
-    String disk = parts.context().read(tx -> Layers.requireDisk(tx, row.disk())).name();
-    return new DiskAddress(found.site().row().name(), disk, row.name());
+  DiskAddress addressOf(SnapshotRow snapshot) {
+    return addressOf(parts.context(), found.site(), snapshot);
   }
 
-  private RefusedException notReceived(UUID origin) {
-    return new RefusedException(
-        ProblemCode.NOT_THE_BASE,
-        "replica '" + found.address() + "' has not received snapshot " + origin,
-        "Send again.");
-  }
-
-  /// The snapshot on which a whole disk is stored as a new branch. A sender may add one only if the
-  /// replica is recorded as its own.
-  SnapshotRow branchPoint(@Nullable SourceId sender) {
-    if (sender == null || recorded == null || received.isEmpty()) {
-      throw foreign(found, "exists and has no snapshot in common with the source");
+  /// The snapshot on which a whole disk is stored as a new branch.
+  SnapshotRow newest() {
+    if (received.isEmpty()) {
+      throw unrelated();
     }
     return received.lastEntry().getValue();
   }
 
-  /// A free snapshot name: the wanted one, or that with a number.
-  String freeName(String wanted) {
-    String name = wanted;
-    for (int i = 2; isTaken(name); i++) {
-      name = Names.withSuffix(wanted, "-" + i);
+  RefusedException unrelated() {
+    return foreign("exists and has no snapshot in common with the source");
+  }
+
+  /// The wanted snapshot name, with a number if it is taken. QEMU allows names that Varve does not.
+  ///
+  /// @param replica null for a new disk
+  static String freeName(@Nullable Replica replica, String wanted) {
+    String valid = Names.isValid(wanted) ? wanted : "snapshot";
+    String name = valid;
+    for (int i = 2; replica != null && replica.hasName(name); i++) {
+      name = Names.withSuffix(valid, "-" + i);
     }
     return name;
   }
 
-  private boolean isTaken(String name) {
+  boolean hasName(String name) {
     return parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
-  /// Moves the replica to a received snapshot, on whichever branch that is.
+  /// Moves the disk to a received snapshot, on whichever branch that is.
   ///
-  /// @return false if the replica has local changes; it stays as it is then
-  boolean moveTo(SnapshotRow target, @Nullable SourceId sender) throws IOException {
-    parts.context().write(tx -> ReplicaRow.update(tx, found.disk(), sender, target.id()));
+  /// @return false if it has local changes; it stays as it is then
+  boolean moveTo(SnapshotRow target) {
     return parts
         .verbs()
         .onDisk(
             DiskAddress.parseDisk(found.address()),
             now -> {
               if (!now.disk().id().equals(found.disk().id())) {
-                throw foreign(now, "is not a replica");
+                throw foreign("is not a replica");
               }
               if (DiskChanges.equalsSnapshot(parts.context(), now, target)
                   && target.equals(current(now))) {
@@ -201,9 +233,9 @@ final class Replica {
     Context context = parts.context();
     LayerRow active = Layers.active(context, now.disk());
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, active))) {
-      SnapshotRow row = context.read(tx -> tx.snapshotOfLayer(layer.id())).orElse(null);
-      if (row != null && CopyOfSnapshot.origin(context, now.site(), row) != null) {
-        return row;
+      SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer.id())).orElse(null);
+      if (snapshot != null && CopyOfSnapshot.origin(context, now.site(), snapshot) != null) {
+        return snapshot;
       }
     }
     return null;

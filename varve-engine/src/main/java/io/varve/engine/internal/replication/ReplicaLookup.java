@@ -5,18 +5,23 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Finds a disk's replica on the receiver, and renames replicas after their sources were renamed.
 final class ReplicaLookup {
+  /// As many ids as fit into a line.
+  private static final int MAX_CLAIMED = 400;
+
   private final Context context;
   private final ReplicationState book;
   private final Sender sender;
@@ -51,18 +56,48 @@ final class ReplicaLookup {
         return renamed;
       }
     }
-    Sender.Listing listing = sender.have(name, source);
+    Sender.Listing listing = haveOrClaim(name);
     UUID other = otherSource(listing);
     Resolver.Found owner = other == null ? null : local(other);
     if (other == null || owner == null) {
       // If the source was deleted, this disk replaces it and continues its replica.
       return new Target(name, listing);
     }
-    if (!followsName || !sender.supports(WireProtocol.FOLLOWS)) {
+    if (!followsName || !sender.supports(WireProtocol.TREES)) {
       throw taken(name, owner);
     }
     vacate(name, other);
     return new Target(name, sender.have(name, source));
+  }
+
+  /// A restored or moved disk has a new identity, and continues the replica of its original.
+  private Sender.Listing haveOrClaim(String name) throws IOException {
+    try {
+      return sender.have(name, source);
+    } catch (RefusedException refusal) {
+      if (refusal.code() != ProblemCode.DISK_EXISTS
+          || !sender.supports(WireProtocol.TREES)
+          || context.read(tx -> ReplicaRow.of(tx, disk.disk())).isPresent()) {
+        throw refusal;
+      }
+      Map<UUID, UUID> origins = Replica.origins(context, disk);
+      List<UUID> newest =
+          context.read(tx -> tx.snapshots(source.disk())).reversed().stream()
+              .filter(row -> origins.containsKey(row.id()) || row.id().equals(book.base(disk, to)))
+              .map(row -> origins.getOrDefault(row.id(), row.id()))
+              .limit(MAX_CLAIMED)
+              .toList();
+      try {
+        sender.claim(name, source, newest);
+      } catch (RefusedException e) {
+        refusal.addSuppressed(e);
+        throw refusal;
+      }
+      warnings.add(
+          "the replica '%s' had another copy of this disk as its source, and follows this one now"
+              .formatted(name));
+      return sender.have(name, source);
+    }
   }
 
   /// Returns null if the replica to update is the one under the new name.
@@ -72,7 +107,7 @@ final class ReplicaLookup {
     if (!ours || otherSource(old) != null) {
       return null;
     }
-    if (!sender.supports(WireProtocol.FOLLOWS)) {
+    if (!sender.supports(WireProtocol.TREES)) {
       warnings.add(
           "the receiver runs an older Varve that cannot rename a replica: '%s' is no longer updated, and '%s' replaces it"
               .formatted(previous, name));

@@ -12,6 +12,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
@@ -41,6 +42,7 @@ final class ReplicationRun implements Copies.Run {
   /// By the address of the group's first disk.
   private final Map<String, SourceSnapshots.Selection> selections = new HashMap<>();
 
+  private @Nullable Boolean memory;
   private @Nullable List<VmView> vms;
   private @Nullable Set<String> dailyDisks;
 
@@ -56,6 +58,11 @@ final class ReplicationRun implements Copies.Run {
     this.schedules = schedules;
     this.selected = new HashSet<>(selected);
     this.policy = policy;
+  }
+
+  @Override
+  public void includeMemory(boolean include) {
+    memory = include;
   }
 
   @Override
@@ -195,13 +202,15 @@ final class ReplicationRun implements Copies.Run {
         String cause = failures.keySet().iterator().next();
         transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, heldBack(cause)));
       }
-      each((_, transfer) -> transfer.finish());
+      VmView vm = group.vm();
+      each((_, transfer) -> transfer.finish(vm == null ? "" : vm.name()));
+      List<String> warnings = new ArrayList<>(group.leftOut());
+      sendRest(warnings);
       SourceSnapshots.Selection selection = selections.get(key());
       VarveException noSnapshot = selection == null ? null : selection.failure();
       if (noSnapshot != null) {
         transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, stale(noSnapshot)));
       }
-      List<String> warnings = new ArrayList<>(group.leftOut());
       List<UUID> jobs = failures.isEmpty() ? cleanUp(warnings) : List.of();
       if (selection != null) {
         warnings.addAll(selection.warnings());
@@ -217,6 +226,51 @@ final class ReplicationRun implements Copies.Run {
         listener.sent(each.getValue().outcome(selection != null && selection.upToDate(), jobs));
         warnings.clear();
         jobs = List.of();
+      }
+    }
+
+    /// Sends the VM states and the other branches. The current branch is complete before these
+    /// begin, so that they cannot delay or prevent its backup.
+    private void sendRest(List<String> warnings) {
+      if (!sender.supports(WireProtocol.TREES)) {
+        VmView vm = group.vm();
+        if (vm != null && transfers.values().stream().anyMatch(DiskTransfer::sentAny)) {
+          warnings.add(
+              ("the receiver runs an older Varve that stores only the disks of VM '%s': not its"
+                      + " definition, UEFI variables, TPM state, memory or consistency levels")
+                  .formatted(vm.name()));
+        }
+        return;
+      }
+      Boolean chosen = memory;
+      if (chosen != null) {
+        each((_, transfer) -> transfer.setMemory(chosen));
+      }
+      StateTransfer states =
+          new StateTransfer(
+              parts.context(),
+              sender,
+              transfers.values(),
+              transfers.values().stream().anyMatch(DiskTransfer::sendsMemory));
+      together(states::run);
+      each((_, transfer) -> transfer.sendBranches());
+      together(states::run);
+      warnings.addAll(states.warnings());
+    }
+
+    /// Runs a step that concerns all disks, unless one has failed. If it fails, they all do.
+    private void together(Fence.Action step) {
+      try {
+        if (failures.isEmpty()) {
+          sender.guard(() -> {
+            step.run();
+            return true;
+          });
+        }
+      } catch (CancelledException e) {
+        throw e;
+      } catch (VarveException e) {
+        transfers.keySet().forEach(disk -> failures.put(disk, e));
       }
     }
 

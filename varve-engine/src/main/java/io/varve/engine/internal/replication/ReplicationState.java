@@ -158,10 +158,28 @@ final class ReplicationState {
         .isFrom(RemarkRow.Origin.SCHEDULE, snapshot.name());
   }
 
-  /// When a snapshot was taken. For a received one, `created` is the time of its arrival.
+  /// The time that retention goes by. For a snapshot that an older version received, `created` is
+  /// the time of its arrival.
   Instant taken(Resolver.Found disk, SnapshotView snapshot) {
     Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();
     return recorded == null ? snapshot.created() : recorded;
+  }
+
+  String description(Resolver.Found disk, SnapshotView snapshot) {
+    return context.read(tx -> remark(tx, disk, snapshot)).description();
+  }
+
+  boolean sendsMemory(Resolver.Found disk, String to) {
+    return find(disk, to).map(ReplicationRow::memory).orElse(false);
+  }
+
+  void setMemory(Resolver.Found disk, String to, boolean memory) {
+    change(disk, to, false, row -> row.withMemory(memory));
+  }
+
+  /// The snapshots that were sent at some time, even if the receiver has deleted them since.
+  Set<UUID> everSent(Resolver.Found disk, String to, SourceHistory history) {
+    return find(disk, to).map(row -> received(row, history)).orElse(Set.of());
   }
 
   /// True for a snapshot that no user took.

@@ -11,23 +11,24 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.lifecycle.SourceId;
-import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.CopyOutcome;
-import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.SnapshotChanges;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The sender's end of the copy protocol: one method for each request.
 final class Sender implements Copies.Connection {
-  /// The stream's own digest proves what arrived. A digest of the result would read the whole disk.
-  private static final DiffSpec STREAM = DiffSpec.USUAL.withResultDigest(false);
+  /// Bounds the memory that a receiver's listing can take.
+  private static final int MAX_SNAPSHOTS = 1_000_000;
 
   private final EngineComponents parts;
   private final EngineServices services;
@@ -51,15 +52,15 @@ final class Sender implements Copies.Connection {
   static Sender open(
       EngineComponents parts, EngineServices services, Schedules schedules, WireProtocol wire)
       throws IOException {
-    List<String> hello = wire.line(WireProtocol.HELLO, 2);
-    if (!hello.get(1).equals(WireProtocol.VERSION)) {
+    Words hello = wire.words();
+    if (hello.keyword().equals(ReadServer.HELLO)) {
       throw new RefusedException(
-          ProblemCode.DAMAGED_STREAM,
-          "the receiver uses copy protocol %s, and this Varve uses %s"
-              .formatted(WireProtocol.plain(hello.get(1)), WireProtocol.VERSION),
-          "Install the same Varve version on both hosts.");
+          ProblemCode.NOT_ALLOWED_HERE,
+          "this ssh key may only read the replicas",
+          "Select the key whose command is 'varve disk receive', with VARVE_SSH or ~/.ssh/config.");
     }
-    return new Sender(parts, services, schedules, wire, hello);
+    WireProtocol.requireVersion(hello.expect(WireProtocol.HELLO));
+    return new Sender(parts, services, schedules, wire, hello.all());
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
@@ -89,7 +90,7 @@ final class Sender implements Copies.Connection {
         throw e;
       }
       try {
-        answer();
+        wire.answer();
       } catch (IOException noRefusal) {
         e.addSuppressed(noRefusal);
       }
@@ -101,11 +102,22 @@ final class Sender implements Copies.Connection {
     }
   }
 
+  /// A snapshot on the receiver.
+  ///
+  /// @param id by which the receiver knows it
+  /// @param stateDisks the number of disks in its VM state there; 0 if it has none
+  /// @param memory that state includes the guest's memory
+  record Entry(UUID id, String name, String description, long stateDisks, boolean memory) {
+    Entry with(String newName, String newDescription) {
+      return new Entry(id, newName, newDescription, stateDisks, memory);
+    }
+  }
+
   /// What the receiver has under one name.
   ///
-  /// @param snapshots their names on the receiver by their ids here, in the order of their arrival
+  /// @param snapshots by [Entry#id], oldest first
   /// @param source the disk that the receiver recorded as the replica's source, if any
-  record Listing(boolean exists, SequencedMap<UUID, String> snapshots, @Nullable UUID source) {
+  record Listing(boolean exists, SequencedMap<UUID, Entry> snapshots, @Nullable UUID source) {
     static final Listing NONE = new Listing(false, new LinkedHashMap<>(), null);
 
     boolean has(@Nullable UUID snapshot) {
@@ -118,27 +130,63 @@ final class Sender implements Copies.Connection {
   }
 
   Listing have(String name, SourceId source) throws IOException {
-    request("have", name, source);
-    SequencedMap<UUID, String> snapshots = new LinkedHashMap<>();
-    while (true) {
-      List<String> line = answer();
-      switch (line.getFirst()) {
-        case "copy" ->
-            snapshots.put(
-                WireProtocol.second(line, UUID::fromString), WireProtocol.plain(line.getLast()));
-        case "end" -> {
-          UUID recorded = line.size() > 2 ? StoredValues.uuid(line.get(2)) : null;
-          return new Listing(line.contains("old"), snapshots, recorded);
-        }
-        default -> throw WireProtocol.unexpected(String.join(" ", line));
+    boolean trees = supports(WireProtocol.TREES);
+    wire.request("have", name, source);
+    SequencedMap<UUID, Entry> snapshots = new LinkedHashMap<>();
+    Words line = wire.answer();
+    for (; !line.keyword().equals("end"); line = wire.answer()) {
+      UUID id = line.expect("copy").id(1);
+      if (snapshots.size() == MAX_SNAPSHOTS) {
+        throw line.invalid();
       }
+      snapshots.put(
+          id,
+          trees
+              ? new Entry(id, line.text(2), line.text(3), line.number(4), line.flag(5))
+              : new Entry(id, line.text(2), "", 0, false));
+    }
+    boolean exists = line.raw(1).equals("old");
+    return new Listing(exists, snapshots, exists && trees ? line.idOrNull(2) : null);
+  }
+
+  /// This and the following requests need [WireProtocol#TREES].
+  void rename(String from, String to, SourceId source) throws IOException {
+    wire.request("rename", from, source, to);
+    wire.answer().expect("done");
+  }
+
+  /// Makes `source` the source of a replica that has one of these snapshots.
+  void claim(String name, SourceId source, List<UUID> snapshots) throws IOException {
+    wire.request(Stream.concat(Stream.of("claim", name, source), snapshots.stream()).toArray());
+    wire.answer().expect("done");
+  }
+
+  /// Returns the snapshot's name on the receiver, which may not have followed.
+  String label(String name, SourceId source, Entry wanted, boolean automatic) throws IOException {
+    wire.request("label", name, source, wanted.id, wanted.name, wanted.description, automatic);
+    return wire.answer().expect("done").text(1);
+  }
+
+  void state(ReplicaState offer, StateIntake.FileSource files) throws IOException {
+    StateOffers.write(wire, offer);
+    wire.flush();
+    for (Words line = wire.answer(); !line.keyword().equals("done"); line = wire.answer()) {
+      String name = line.expect("want").raw(1);
+      if (!offer.files().containsKey(name)) {
+        throw line.invalid();
+      }
+      requireSent(RangeFrames.send(wire, sink -> files.copy(name, RangeFrames.asStream(sink))));
     }
   }
 
-  /// Needs [WireProtocol#FOLLOWS].
-  void rename(String from, String to, SourceId source) throws IOException {
-    request("rename", from, to, source);
-    answer("done", 2);
+  private long requireSent(RangeFrames.Sent sent) throws IOException {
+    VarveException failure = sent.failure();
+    if (failure != null) {
+      // The receiver repeats the failure. Skip that, so that other disks can use the connection.
+      wire.words();
+      throw failure;
+    }
+    return sent.dataBytes();
   }
 
   /// The answer to [#head].
@@ -147,26 +195,25 @@ final class Sender implements Copies.Connection {
   /// @param moved false if the replica has local changes and was left as it is
   record Head(String snapshot, boolean moved) {}
 
-  /// Moves a replica to one of its snapshots. Needs [WireProtocol#FOLLOWS].
-  Head head(String name, UUID snapshot, SourceId source) throws IOException {
-    request("head", name, snapshot, source);
-    List<String> line = answer("head", 3);
-    return new Head(WireProtocol.plain(line.get(2)), line.get(1).equals("moved"));
+  /// Moves a replica to one of its snapshots.
+  ///
+  /// @param vm the name of the disk's VM, or empty
+  Head head(String name, UUID snapshot, SourceId source, String vm) throws IOException {
+    wire.request("head", name, source, snapshot, vm);
+    Words line = wire.answer().expect("head");
+    return new Head(line.text(2), line.raw(1).equals("moved"));
   }
 
-  /// The snapshot that a stream starts from.
+  /// The snapshot that a transfer starts from.
   ///
+  /// @param id by which the receiver knows it
   /// @param cloned the snapshot on the receiver that the replica is cloned from first, or empty
-  record Base(UUID id, DiskAddress address, String cloned) {
-    static Base of(SnapshotView view) {
-      return new Base(view.id(), SourceHistory.address(view), "");
-    }
-  }
+  record Base(UUID id, DiskAddress address, String cloned) {}
 
   /// One snapshot to send.
   ///
   /// @param base null to send the whole disk
-  /// @param taken the time that the receiver's retention goes by
+  /// @param taken when it was first taken
   /// @param automatic the receiver's retention may delete it
   record Step(
       String replica,
@@ -174,101 +221,54 @@ final class Sender implements Copies.Connection {
       @Nullable Base base,
       SnapshotView next,
       Instant taken,
-      boolean automatic) {
-    private Object baseId() {
-      return base == null ? WireProtocol.NONE : base.id;
+      boolean automatic,
+      String description) {
+    @Nullable UUID baseId() {
+      return base == null ? null : base.id;
     }
   }
 
   /// @param snapshot its address on the receiver
   record Sent(String snapshot, long sentBytes, long resumedBytes) {}
 
-  Sent take(Step step) throws IOException {
-    request("part", step.next.id(), step.baseId());
-    List<String> part = answer("part", 3);
-    long known = WireProtocol.second(part, Long::valueOf);
-    long sent;
-    try {
-      sent = stream(step, known, part.get(2));
-    } catch (ResumingOutputStream.OtherStream _) {
-      known = 0;
-      sent = stream(step, 0, "");
+  Sent put(Step step) throws IOException {
+    if (!supports(WireProtocol.TREES)) {
+      return new StreamSender(services.diffs(), wire).take(step);
     }
-    return new Sent(WireProtocol.plain(answer("done", 2).getLast()), sent, known);
-  }
-
-  private long stream(Step step, long known, String digest) throws IOException {
     Base base = step.base;
-    ResumingOutputStream out =
-        new ResumingOutputStream(
-            known,
-            digest,
-            () -> {
-              wire.line(
-                  "take",
-                  step.replica,
-                  step.next.id(),
-                  step.baseId(),
-                  known,
-                  step.automatic ? "scheduled" : "kept",
-                  step.taken,
-                  step.next.name(),
-                  base == null ? "" : base.cloned,
-                  step.source);
-              return wire.pieces();
-            });
-    try {
-      services
-          .diffs()
-          .send(base == null ? null : base.address, SourceHistory.address(step.next), STREAM, out);
-    } catch (VarveException e) {
-      if (e.getCause() instanceof ResumingOutputStream.OtherStream other) {
-        throw other;
+    try (SnapshotChanges changes =
+        LocalChanges.open(
+            parts,
+            base == null ? null : base.address,
+            SourceHistory.address(step.next),
+            parts.context().progress("send"))) {
+      wire.line(
+          "put",
+          step.replica,
+          step.source,
+          step.next.id(),
+          step.baseId(),
+          base == null ? "" : base.cloned,
+          step.next.name(),
+          step.next.created().toEpochMilli(),
+          step.automatic,
+          step.description,
+          step.taken.toEpochMilli());
+      RemoteChanges.offer(wire, changes.summary());
+      Words line = wire.answer();
+      long sent = 0;
+      if (!line.keyword().equals("done")) {
+        sent = requireSent(RemoteChanges.send(wire, line, changes));
+        line = wire.answer().expect("done");
       }
-      if (out.isStarted() && !wire.isBroken()) {
-        // End the stream and skip its refusal, so that other disks can use the connection.
-        wire.pieces().close();
-        wire.line();
-      }
-      throw e;
+      return new Sent(line.text(1), sent, changes.summary().dataBytes() - sent);
     }
-    out.close();
-    return out.sent();
-  }
-
-  private void request(Object... words) throws IOException {
-    wire.line(words);
-    wire.flush();
-  }
-
-  private List<String> answer(String first, int words) throws IOException {
-    List<String> line = answer();
-    if (!line.getFirst().equals(first) || line.size() < words) {
-      throw WireProtocol.unexpected(String.join(" ", line));
-    }
-    return line;
-  }
-
-  /// @throws RefusedException for every refusal, with the receiver's problem code
-  private List<String> answer() throws IOException {
-    List<String> line = wire.line();
-    if (line.getFirst().equals("refused") && line.size() == 4) {
-      ProblemCode code = ProblemCode.IO_ERROR;
-      for (ProblemCode each : ProblemCode.values()) {
-        code = each.name().equals(line.get(1)) ? each : code;
-      }
-      throw new RefusedException(
-          code,
-          "on the receiver: " + WireProtocol.plain(line.get(2)),
-          WireProtocol.plain(line.get(3)));
-    }
-    return line;
   }
 
   @Override
   public void close() {
     try {
-      request("bye");
+      wire.request("bye");
     } catch (IOException _) {
       // Every request has had its answer, so nothing depends on this one.
     }

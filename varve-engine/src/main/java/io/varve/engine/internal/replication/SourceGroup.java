@@ -63,8 +63,12 @@ record SourceGroup(
         vm, disks, disks.size() > 1 ? all.stream().distinct().toList() : disks, leftOut);
   }
 
-  /// The VM that must be snapshotted as a whole; null for a single disk.
+  /// The VM that is snapshotted as a whole; null for a disk without a VM, or for one of several.
   @Nullable String atomicVm() {
-    return vm != null && disks.size() > 1 ? vm.name() : null;
+    return vm != null
+            && (disks.size() > 1
+                || vm.disks().stream().filter(each -> each.disk() != null).count() == 1)
+        ? vm.name()
+        : null;
   }
 }

@@ -8,6 +8,8 @@ import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -77,13 +79,29 @@ final class SourceSnapshots {
       }
       boolean scheduled =
           policy == Copies.Snapshotting.UNLESS_SCHEDULED && complete && isRecent(existing);
-      if (!force && (upToDate || scheduled)) {
+      boolean withVm = hasVmState(existing);
+      if (!force && scheduled && !withVm) {
+        warnings.add(
+            ("the schedule takes snapshots of the disk only, so the replica lacks the current"
+                    + " definition of VM '%s'; schedule the VM instead")
+                .formatted(group.atomicVm()));
+      }
+      if (!force && ((upToDate && withVm) || scheduled)) {
         return new Selection(existing, upToDate, warnings, null);
       }
       return take();
     } catch (VarveException e) {
       return new Selection(existing, false, warnings, e);
     }
+  }
+
+  /// False if a VM's only disk was snapshotted by itself, without the definition and firmware.
+  private boolean hasVmState(Map<String, SnapshotView> snapshots) throws IOException {
+    if (group.atomicVm() == null || snapshots.size() != 1) {
+      return true;
+    }
+    UUID id = snapshots.values().iterator().next().id();
+    return new VmStates(context).of(id).filter(SavedVmState::isOfWholeVm).isPresent();
   }
 
   private boolean isUnchanged() {
@@ -118,7 +136,7 @@ final class SourceSnapshots {
       }
     }
     String vm = group.atomicVm();
-    if (vm == null) {
+    if (vm == null || branches.size() == 1) {
       return current;
     }
     Set<String> atomic =
@@ -175,11 +193,14 @@ final class SourceSnapshots {
         warnings.addAll(outcome.troubles());
       } catch (VarveException e) {
         // Disks that nothing writes to are consistent without the VM's help.
-        if (!isAtRest()) {
+        if (group.disks().size() == 1) {
+          warnings.add("the disk was snapshotted without the VM's definition: " + e.reason());
+        } else if (isAtRest()) {
+          vmFailure = e;
+          warnings.add("the disks were snapshotted at rest, without the VM: " + e.reason());
+        } else {
           throw e;
         }
-        vmFailure = e;
-        warnings.add("the disks were snapshotted at rest, without the VM: " + e.reason());
       }
     }
     for (Resolver.Found disk : group.disks()) {

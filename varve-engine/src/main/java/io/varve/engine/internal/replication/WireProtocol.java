@@ -3,6 +3,8 @@ package io.varve.engine.internal.replication;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -14,10 +16,11 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// One end of a connection between two Varves: lines of words, and data in pieces. Input is bounded
 /// before it is stored.
@@ -28,21 +31,28 @@ final class WireProtocol {
   /// Feature: the receiver creates the replica of a fast clone as a fast clone.
   static final String CLONES = "clones";
 
-  /// Feature: the receiver records each replica's source, and has `head` and `rename`.
-  static final String FOLLOWS = "follows";
+  /// Feature: the receiver stores whole trees and VM states, and follows reverts and renames.
+  static final String TREES = "trees";
 
   static final String NONE = "-";
   static final int PIECE = 1 << 18;
   private static final int LONGEST_LINE = 1 << 14;
 
+  /// Small, so that bulk data bypasses the buffers.
+  private static final int BUFFER = 1 << 14;
+
+  private final String peer;
   private final DataInputStream in;
   private final DataOutputStream out;
 
   private boolean broken;
+  private boolean outOfStep;
 
-  WireProtocol(InputStream in, OutputStream out) {
-    this.in = new DataInputStream(new BufferedInputStream(in, PIECE));
-    this.out = new DataOutputStream(new BufferedOutputStream(new Watched(out), PIECE));
+  /// @param peer names the other side in its refusals
+  WireProtocol(InputStream in, OutputStream out, String peer) {
+    this.peer = peer;
+    this.in = new DataInputStream(new BufferedInputStream(in, BUFFER));
+    this.out = new DataOutputStream(new BufferedOutputStream(new Watched(out), BUFFER));
   }
 
   /// Distinguishes a broken connection from a storage error.
@@ -71,11 +81,72 @@ final class WireProtocol {
     return broken;
   }
 
-  /// Writes a line; [#flush] sends it.
-  void line(Object... words) throws IOException {
+  /// True if a message was left half read, so that no further one can be found.
+  boolean isOutOfStep() {
+    return outOfStep;
+  }
+
+  void setOutOfStep(boolean value) {
+    outOfStep = value;
+  }
+
+  DataOutputStream out() {
+    return out;
+  }
+
+  void readFully(byte[] bytes, int length) throws IOException {
+    boolean before = broken;
+    broken = true;
+    in.readFully(bytes, 0, length);
+    broken = before;
+  }
+
+  int readInt() throws IOException {
+    byte[] bytes = new byte[Integer.BYTES];
+    readFully(bytes, bytes.length);
+    return ByteBuffer.wrap(bytes).getInt();
+  }
+
+  /// Writes a line and sends it.
+  void request(@Nullable Object... words) throws IOException {
+    line(words);
+    flush();
+  }
+
+  void refuse(VarveException why) throws IOException {
+    line("refused", why.code(), why.reason(), why.cure());
+  }
+
+  /// The next line.
+  ///
+  /// @throws RefusedException for every refusal, with the peer's problem code
+  Words answer() throws IOException {
+    Words line = words();
+    if (!line.keyword().equals("refused")) {
+      return line;
+    }
+    ProblemCode code = ProblemCode.IO_ERROR;
+    for (ProblemCode each : ProblemCode.values()) {
+      code = each.name().equals(line.raw(1)) ? each : code;
+    }
+    throw new RefusedException(code, "on " + peer + ": " + line.text(2), line.text(3));
+  }
+
+  static void requireVersion(Words hello) {
+    if (!hello.raw(1).equals(VERSION)) {
+      throw new RefusedException(
+          ProblemCode.DAMAGED_STREAM,
+          "the receiver uses copy protocol %s, and this Varve uses %s"
+              .formatted(hello.text(1), VERSION),
+          "Install the same Varve version on both hosts.");
+    }
+  }
+
+  /// Writes a line; [#flush] sends it. Null is written as [#NONE].
+  void line(@Nullable Object... words) throws IOException {
     List<String> encoded = new ArrayList<>();
     for (Object word : words) {
-      String text = word.toString();
+      String text = word == null ? NONE : word.toString();
       encoded.add(text.isEmpty() ? "%" : URLEncoder.encode(text, StandardCharsets.UTF_8));
     }
     out.write((String.join(" ", encoded) + "\n").getBytes(StandardCharsets.US_ASCII));
@@ -88,9 +159,9 @@ final class WireProtocol {
   /// The next line.
   ///
   /// @throws EOFException if the peer has closed the connection
-  List<String> line() throws IOException {
+  Words words() throws IOException {
     StringBuilder line = new StringBuilder();
-    for (int c = in.read(); c != '\n'; c = in.read()) {
+    for (int c = read(); c != '\n'; c = read()) {
       if (c < 0) {
         broken = true;
         throw new EOFException("the peer closed the connection");
@@ -105,27 +176,18 @@ final class WireProtocol {
       for (String word : line.toString().split(" ", -1)) {
         words.add(word.equals("%") ? "" : URLDecoder.decode(word, StandardCharsets.UTF_8));
       }
-      return words;
+      return new Words(words);
     } catch (IllegalArgumentException _) {
       throw unexpected(line.toString());
     }
   }
 
-  /// The next line, which must begin with `first` and have at least that many words.
-  List<String> line(String first, int words) throws IOException {
-    List<String> line = line();
-    if (!line.getFirst().equals(first) || line.size() < words) {
-      throw unexpected(String.join(" ", line));
-    }
-    return line;
-  }
-
-  /// Parses the second word of a line.
-  static <T> T second(List<String> line, Function<String, T> parse) {
+  private int read() throws IOException {
     try {
-      return parse.apply(line.get(1));
-    } catch (IllegalArgumentException | IndexOutOfBoundsException _) {
-      throw unexpected(String.join(" ", line));
+      return in.read();
+    } catch (IOException e) {
+      broken = true;
+      throw e;
     }
   }
 
@@ -173,11 +235,11 @@ final class WireProtocol {
   /// @throws EOFException if the connection ends before that
   void copyPieces(OutputStream to) throws IOException {
     byte[] piece = new byte[PIECE];
-    for (int length = in.readInt(); length != 0; length = in.readInt()) {
+    for (int length = readInt(); length != 0; length = readInt()) {
       if (length < 0 || length > PIECE) {
         throw unexpected("a piece of " + length + " bytes");
       }
-      in.readFully(piece, 0, length);
+      readFully(piece, length);
       to.write(piece, 0, length);
     }
   }

@@ -10,6 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// The saved state of a VM snapshot: its record and its folder.
@@ -22,6 +24,36 @@ public record SavedVmState(StateRecord record, Path folder) {
 
   /// The prefix of the copies of the VM's other files.
   static final String FILE = "file-";
+
+  /// Marks a state that came from a peer.
+  static final String RECEIVED = "received";
+
+  /// Lists the devices of the disks that were not copied with the state, one on each line.
+  static final String MISSING = "missing";
+
+  /// True if it came from a peer. Its definition is untrusted then, and so is the one inside its
+  /// memory image.
+  public boolean isReceived() {
+    return Files.exists(folder.resolve(RECEIVED));
+  }
+
+  /// The device names of the VM's disks that this copy of the state lacks.
+  public List<String> missingDisks() throws IOException {
+    Path file = folder.resolve(MISSING);
+    return Files.isRegularFile(file) ? Files.readAllLines(file) : List.of();
+  }
+
+  /// The definition, the memory and the VM's files, by their names in the folder.
+  public Map<String, Path> contents() throws IOException {
+    Map<String, Path> contents = new TreeMap<>();
+    for (Path file : StateFolder.files(folder)) {
+      String name = file.getFileName().toString();
+      if (name.equals(DEFINITION) || name.equals(MEMORY) || name.startsWith(FILE)) {
+        contents.put(name, file);
+      }
+    }
+    return contents;
+  }
 
   /// The guest's memory, or null.
   public @Nullable Path memory() {

@@ -13,6 +13,8 @@ import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -20,9 +22,11 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -69,11 +73,7 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
   ///
   /// @param layer a layer of the VM, whose owner gets the folder so that QEMU can write there
   public void begin(StateRecord state, @Nullable String definition, Path layer) throws IOException {
-    if (!Files.isDirectory(root)) {
-      Files.createDirectories(root);
-      Ownership.of(like).giveTo(root);
-      Directories.flush(LayerFiles.folderOf(root));
-    }
+    createRoot();
     Path folder = unfinished(state.id());
     locks.withAnyFence(site, fence -> fence.createPrivateFolder(folder));
     Ownership.of(layer).giveOwnerTo(folder);
@@ -81,6 +81,66 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     if (definition != null) {
       Files.writeString(folder.resolve(SavedVmState.DEFINITION), definition);
     }
+  }
+
+  private void createRoot() throws IOException {
+    if (!Files.isDirectory(root)) {
+      Files.createDirectories(root);
+      Ownership.of(like).giveTo(root);
+      Directories.flush(LayerFiles.folderOf(root));
+    }
+  }
+
+  /// Writes one file of a state.
+  @FunctionalInterface
+  public interface Content {
+    void writeTo(OutputStream out) throws IOException;
+  }
+
+  /// Stores the copy of a state whose snapshots exist, atomically and durably. It is built in the
+  /// fence's work folder, so it needs no lock on the disks.
+  ///
+  /// @param contents by their validated names
+  /// @param missing see [SavedVmState#missingDisks]
+  /// @param received see [SavedVmState#isReceived]
+  public void install(
+      Fence fence,
+      StateRecord state,
+      Map<String, Content> contents,
+      List<String> missing,
+      boolean received)
+      throws IOException {
+    createRoot();
+    Map<String, Content> all = new LinkedHashMap<>(contents);
+    all.put(SavedVmState.RECORD, text(state.encode()));
+    if (!missing.isEmpty()) {
+      all.put(SavedVmState.MISSING, text(String.join("\n", missing) + "\n"));
+    }
+    if (received) {
+      all.put(SavedVmState.RECEIVED, text(""));
+    }
+    Path folder = whole(state.id());
+    Path staged = fence.staged(folder);
+    Files.createDirectory(
+        staged, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    Ownership.of(like).giveOwnerTo(staged);
+    for (Map.Entry<String, Content> each : all.entrySet()) {
+      try (FileChannel file =
+          FileChannel.open(
+              staged.resolve(each.getKey()),
+              StandardOpenOption.CREATE_NEW,
+              StandardOpenOption.WRITE)) {
+        each.getValue().writeTo(Channels.newOutputStream(file));
+        file.force(true);
+      }
+    }
+    Directories.flush(staged);
+    fence.publish(folder);
+    Directories.flush(root);
+  }
+
+  private static Content text(String text) {
+    return out -> out.write(text.getBytes(StandardCharsets.UTF_8));
   }
 
   /// The path for the memory of an unfinished state.

@@ -163,7 +163,8 @@ final class UpkeepRows {
                 line.text("name"),
                 new ReplicationRow.Position(
                     line.uuid("base"), line.flag("pending"), others, line.time("last")),
-                line.text("problem")));
+                line.text("problem"),
+                false));
   }
 
   private void replica(UpkeepFile.Line line) {
@@ -174,7 +175,9 @@ final class UpkeepRows {
             new ReplicaRow(
                 UUID.fromString(line.id()),
                 source.isEmpty() ? null : SourceId.parse(source),
-                line.uuid("base")));
+                line.uuid("base"),
+                null,
+                null));
   }
 
   private void clock(UpkeepFile.Line line) {

@@ -29,6 +29,7 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -70,6 +71,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   /// @param name of the snapshot
   /// @param origin id of the snapshot at the sender
   /// @param options size and clusters
+  /// @param taken the snapshot's time; null for that of its arrival
   public record Plan(
       PoolSite site,
       DiskRow disk,
@@ -79,7 +81,8 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
       String name,
       UUID origin,
       Qcow2CreateOptions options,
-      PendingRemark remark) {
+      PendingRemark remark,
+      @Nullable Instant taken) {
     boolean newDisk() {
       return base == null;
     }
@@ -91,6 +94,16 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
 
     private Fence fence() {
       return Fence.of(site, family());
+    }
+
+    /// The header of the new layer.
+    public Qcow2CreateOptions header(long now) {
+      VarveIdentity own =
+          VarveIdentity.active(layer, base == null ? null : base.id(), disk.id(), disk.name(), now)
+              .asSnapshot(name, snapshot, taken == null ? now : taken.toEpochMilli())
+              .withOrigin(origin);
+      Qcow2CreateOptions identified = options.withIdentity(own);
+      return base == null ? identified : identified.withBacking(Overlays.reference(base.file()));
     }
 
     Path file() {
@@ -117,6 +130,16 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   /// @param check throws if the result must not count
   public void receive(Plan plan, Sources.@Nullable Opened base, Content content, Check check)
       throws IOException {
+    receive(plan, () -> fill(plan, base, content), check);
+  }
+
+  /// Like [#receive], for a layer that is complete and durable, and has [Plan#header]. The file is
+  /// moved. The caller keeps the base open.
+  public void receiveFilled(Plan plan, Path filled, Check check) throws IOException {
+    receive(plan, () -> plan.fence().move(filled, plan.fence().staged(plan.file())), check);
+  }
+
+  private void receive(Plan plan, Fence.Action fill, Check check) throws IOException {
     UUID family = plan.family();
     UUID active = plan.newDisk() ? plan.disk.activeLayer() : null;
     Received it =
@@ -124,17 +147,11 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     verbs.inPool(
         plan.site,
         family,
-        () -> run(plan.site, family, it, steps -> add(steps, plan, base, content, check, it)));
+        () -> run(plan.site, family, it, steps -> add(steps, plan, fill, check, it)));
   }
 
-  private void add(
-      Steps steps,
-      Plan plan,
-      Sources.@Nullable Opened base,
-      Content content,
-      Check check,
-      Received it) {
-    steps.step("fill", () -> fill(plan, base, content, it.when));
+  private void add(Steps steps, Plan plan, Fence.Action fill, Check check, Received it) {
+    steps.step("fill", fill::run);
     if (plan.newDisk()) {
       steps.step("overlay", () -> overlay(plan, it.when));
     }
@@ -208,23 +225,11 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
         || (it.active == null ? steps.isUsed(it.layer) : LayerUse.of(steps.site(), it.active));
   }
 
-  private void fill(Plan plan, Sources.@Nullable Opened base, Content content, long when)
-      throws IOException {
-    DiskRow disk = plan.disk;
-    LayerRow parent = plan.base;
-    VarveIdentity own =
-        VarveIdentity.active(
-                plan.layer, parent == null ? null : parent.id(), disk.id(), disk.name(), when)
-            .asSnapshot(plan.name, plan.snapshot, when)
-            .withOrigin(plan.origin);
-    Qcow2CreateOptions options = plan.options.withIdentity(own);
-    if (parent != null) {
-      options = options.withBacking(Overlays.reference(parent.file()));
-    }
+  private void fill(Plan plan, Sources.@Nullable Opened base, Content content) throws IOException {
     try (FileStorage file = plan.fence().createStaged(plan.file(), LockMode.WRITER)) {
       // Thrown away if it is cut short; flushed as a whole before it gets its name.
       file.ignoreFlushes();
-      Qcow2Create.create(file, options);
+      Qcow2Create.create(file, plan.header(context.now()));
       List<Layer> layers = new ArrayList<>();
       try (Qcow2Layer top = MakeDisk.openIn(file)) {
         layers.add(top);

@@ -6,29 +6,32 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
 import java.io.BufferedReader;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.nio.channels.Channels;
-import java.nio.channels.Pipe;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// A connection to a receiver: through ssh, or in this process for a pool of the same home.
-final class ReceiverLink implements AutoCloseable {
+/// The streams to another Varve: through ssh, or to a receiver in this process.
+final class PeerLink implements Closeable {
   private static final String SSH =
       "ssh -T -o ConnectTimeout=15 -o ServerAliveInterval=15 -o ServerAliveCountMax=4";
   private static final int END_SECONDS = 30;
 
   private final Destination place;
+  private final String remote;
   private final @Nullable Process process;
   private final Thread side;
   private final InputStream in;
   private final OutputStream out;
-  private Copies.@Nullable Connection connection;
 
   /// The last error line from ssh or the remote receiver.
   private volatile String complaint = "";
@@ -36,45 +39,74 @@ final class ReceiverLink implements AutoCloseable {
   /// Why the receiver in this process failed.
   private volatile @Nullable VarveException refusal;
 
-  private ReceiverLink(
-      Destination place, @Nullable Process process, Thread side, InputStream in, OutputStream out) {
+  private PeerLink(
+      Destination place,
+      String remote,
+      @Nullable Process process,
+      Thread side,
+      InputStream in,
+      OutputStream out) {
     this.place = place;
+    this.remote = remote;
     this.process = process;
     this.side = side;
     this.in = in;
     this.out = out;
   }
 
+  /// A link and the client that has greeted the peer through it.
+  record Connected<T>(PeerLink link, T client) {}
+
   /// @param batch nobody can type a password
-  static ReceiverLink open(OperationContext context, Destination place, boolean batch)
-      throws IOException {
+  static Connected<Copies.Connection> toReceiver(
+      OperationContext context, Destination place, boolean batch) throws IOException {
     Varve varve = context.varve();
-    ReceiverLink link = place.host() == null ? here(varve, place) : over(context, place, batch);
+    String ssh = context.environment().getOrDefault("VARVE_SSH", "");
+    PeerLink link =
+        place.host() == null ? here(varve, place) : over(ssh, place, place.receiver(), batch);
+    return new Connected<>(link, link.greet(() -> varve.copies().connect(link.in, link.out)));
+  }
+
+  static ReplicaReader toReader(
+      Replicas replicas, Map<String, String> environment, Destination place, boolean batch)
+      throws IOException {
+    String ssh = environment.getOrDefault("VARVE_SSH_READ", "");
+    PeerLink link =
+        over(
+            ssh.isEmpty() ? environment.getOrDefault("VARVE_SSH", "") : ssh,
+            place,
+            place.reader(),
+            batch);
+    return link.greet(() -> replicas.open(link.in, link.out, link));
+  }
+
+  /// Closes the link if that fails.
+  private <T> T greet(Supplier<T> client) throws IOException {
     boolean open = false;
     try {
-      link.connection = varve.copies().connect(link.in, link.out);
+      T connected = client.get();
       open = true;
-      return link;
+      return connected;
     } catch (VarveException e) {
-      throw link.explained(e);
+      throw explained(e);
     } finally {
       if (!open) {
-        link.close();
+        close();
       }
     }
   }
 
-  private static ReceiverLink here(Varve varve, Destination place) throws IOException {
+  private static PeerLink here(Varve varve, Destination place) {
     varve.pools().compaction(place.pool());
-    Pipe there = Pipe.open();
-    Pipe back = Pipe.open();
-    ReceiverLink[] made = new ReceiverLink[1];
+    MemoryPipe there = new MemoryPipe();
+    MemoryPipe back = new MemoryPipe();
+    PeerLink[] made = new PeerLink[1];
     Thread receiver =
         Thread.ofPlatform()
             .name("receiver")
             .unstarted(() -> {
-              try (InputStream in = Channels.newInputStream(there.source());
-                  OutputStream out = Channels.newOutputStream(back.sink())) {
+              try (InputStream in = there.source();
+                  OutputStream out = back.sink()) {
                 varve.copies().receive(place.pool(), place.disk(), in, out);
               } catch (VarveException e) {
                 made[0].refusal = e;
@@ -82,31 +114,24 @@ final class ReceiverLink implements AutoCloseable {
                 // Closing a pipe failed. The sender reports any request without an answer.
               }
             });
-    made[0] =
-        new ReceiverLink(
-            place,
-            null,
-            receiver,
-            Channels.newInputStream(back.source()),
-            Channels.newOutputStream(there.sink()));
+    made[0] = new PeerLink(place, place.receiver(), null, receiver, back.source(), there.sink());
     receiver.start();
     return made[0];
   }
 
-  private static ReceiverLink over(OperationContext context, Destination place, boolean batch)
+  private static PeerLink over(String ssh, Destination place, String remote, boolean batch)
       throws IOException {
-    String ssh = context.environment().getOrDefault("VARVE_SSH", "");
     String program = (ssh.isEmpty() ? SSH : ssh) + (batch ? " -o BatchMode=yes" : "");
-    Process process = new ProcessBuilder(place.command(program)).start();
-    ReceiverLink[] made = new ReceiverLink[1];
+    Process process = new ProcessBuilder(place.command(program, remote)).start();
+    PeerLink[] made = new PeerLink[1];
     Thread errors =
         Thread.ofPlatform()
             .name("ssh")
             .daemon()
             .unstarted(() -> made[0].listen(process.errorReader(StandardCharsets.UTF_8)));
     made[0] =
-        new ReceiverLink(
-            place, process, errors, process.getInputStream(), process.getOutputStream());
+        new PeerLink(
+            place, remote, process, errors, process.getInputStream(), process.getOutputStream());
     errors.start();
     return made[0];
   }
@@ -121,13 +146,6 @@ final class ReceiverLink implements AutoCloseable {
     } catch (IOException _) {
       // These lines only explain a failure that the sender detects itself.
     }
-  }
-
-  Copies.Connection connection() {
-    if (connection == null) {
-      throw new IllegalStateException("not connected");
-    }
-    return connection;
   }
 
   /// Replaces an error with ssh's or the receiver's own, if there is one.
@@ -150,15 +168,13 @@ final class ReceiverLink implements AutoCloseable {
     return new StoreException(
         ProblemCode.IO_ERROR,
         "%s: %s".formatted(place.host(), complaint.replaceAll("\\p{Cntrl}", "?")),
-        "Check that this command works: %s".formatted(String.join(" ", place.command("ssh"))),
+        "Check that this command works: %s"
+            .formatted(String.join(" ", place.command("ssh", remote))),
         e);
   }
 
   @Override
   public void close() throws IOException {
-    if (connection != null) {
-      connection.close();
-    }
     try {
       out.close();
     } catch (IOException _) {

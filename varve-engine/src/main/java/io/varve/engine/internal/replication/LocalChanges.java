@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.diff.DiffSource;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.replica.SnapshotChanges;
+import io.varve.image.GuestOffset;
+import io.varve.image.chain.Chain;
+import io.varve.image.diff.DiffOp;
+import io.varve.image.diff.DiffReader;
+import io.varve.image.op.Progress;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
+
+/// The difference between two snapshots of this home.
+final class LocalChanges implements SnapshotChanges {
+  private final DiffSource source;
+  private final Summary summary;
+  private final Progress progress;
+
+  private LocalChanges(DiffSource source, Progress progress) throws IOException {
+    this.source = source;
+    this.progress = progress;
+    MessageDigest digest = PartialStreams.sha256();
+    ByteBuffer range = ByteBuffer.allocate(2 * Long.BYTES);
+    long[] dataBytes = {0};
+    DiffOp.ranges(
+        source.sides(),
+        (start, length, zero) -> {
+          digest.update(range.clear().putLong(start).putLong(zero ? -length : length).array());
+          dataBytes[0] += zero ? 0 : length;
+        });
+    DiffSource.State base = source.from();
+    this.summary =
+        new Summary(
+            source.to().size(),
+            base == null ? 0 : base.size(),
+            dataBytes[0],
+            HexFormat.of().formatHex(digest.digest()));
+  }
+
+  /// @param base null for the whole snapshot
+  static LocalChanges open(
+      EngineComponents parts, @Nullable DiskAddress base, DiskAddress snapshot, Progress progress)
+      throws IOException {
+    DiffSource source = DiffSource.open(parts, base, snapshot);
+    try {
+      return new LocalChanges(source, progress);
+    } catch (IOException | RuntimeException e) {
+      try (source) {
+        throw e;
+      }
+    }
+  }
+
+  @Override
+  public Summary summary() {
+    return summary;
+  }
+
+  @Override
+  public void transfer(long from, DiffReader.Receiver sink) throws IOException {
+    Chain chain = source.sides().to();
+    ByteBuffer buffer = ByteBuffer.allocate(RangeFrames.CHUNK);
+    long[] done = {0};
+    DiffOp.ranges(
+        source.sides(),
+        (start, length, zero) -> {
+          long end = start + length;
+          long at = Math.clamp(from, start, end);
+          if (zero) {
+            if (at < end) {
+              sink.zero(at, end - at);
+            }
+            return;
+          }
+          done[0] += at - start;
+          while (at < end) {
+            // Aligned chunks fill whole clusters on the receiver.
+            int step = (int) Math.min(RangeFrames.CHUNK - at % RangeFrames.CHUNK, end - at);
+            chain.read(GuestOffset.of(at), buffer.clear().limit(step));
+            sink.data(at, buffer.flip());
+            at += step;
+            done[0] += step;
+            progress.advance(done[0], summary.dataBytes());
+          }
+        });
+  }
+
+  @Override
+  public void close() {
+    Problems.guard(() -> {
+      source.close();
+      return true;
+    });
+  }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.replica.SnapshotContent;
+import io.varve.image.GuestOffset;
+import io.varve.image.chain.ChainExtent;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/// An open snapshot of this home.
+final class LocalContent implements SnapshotContent {
+  private final Sources.Opened opened;
+
+  LocalContent(EngineComponents parts, DiskAddress snapshot) {
+    this.opened =
+        parts
+            .verbs()
+            .opening(
+                snapshot,
+                found -> parts.sources().open(found, snapshot, false, UnaryOperator.identity()));
+  }
+
+  static void requireInside(long size, long offset, long length) {
+    if (offset < 0 || length < 0 || offset > size - length) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "%d bytes at %d are outside the snapshot's %d bytes".formatted(length, offset, size),
+          "");
+    }
+  }
+
+  @Override
+  public long size() {
+    return opened.chain().size();
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer dst) {
+    requireInside(size(), offset, dst.remaining());
+    Problems.guard(() -> {
+      opened.chain().read(GuestOffset.of(offset), dst);
+      return true;
+    });
+  }
+
+  @Override
+  public List<Extent> map(long offset, long length) {
+    return map(offset, length, Integer.MAX_VALUE);
+  }
+
+  /// The first `limit` extents.
+  List<Extent> map(long offset, long length, int limit) {
+    requireInside(size(), offset, length);
+    return Problems.guard(() -> {
+      List<Extent> extents = new ArrayList<>();
+      for (long at = offset; at < offset + length; ) {
+        ChainExtent next = opened.chain().where(GuestOffset.of(at), offset + length - at);
+        if (!next.readsAsZero()) {
+          Extent last = extents.isEmpty() ? null : extents.getLast();
+          long start =
+              last != null && last.offset() + last.length() == at
+                  ? extents.removeLast().offset()
+                  : at;
+          if (extents.size() == limit) {
+            break;
+          }
+          extents.add(new Extent(start, next.end() - start));
+        }
+        at = next.end();
+      }
+      return extents;
+    });
+  }
+
+  @Override
+  public void close() {
+    Problems.guard(() -> {
+      opened.close();
+      return true;
+    });
+  }
+}

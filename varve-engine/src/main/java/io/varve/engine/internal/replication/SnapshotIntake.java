@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.BusyException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.verb.CloneLinked;
+import io.varve.engine.internal.verb.ReceiveSnapshot;
+import io.varve.engine.policy.Verb;
+import io.varve.engine.replica.SnapshotChanges;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/// Stores [SnapshotChanges] as a new snapshot in a virtual pool. Creates the disk if necessary, but
+/// does not move an existing one.
+final class SnapshotIntake {
+  /// How far a peer's clock may be ahead. Clones inherit a later time, so it is replaced by now.
+  private static final Duration CLOCK_SKEW = Duration.ofDays(1);
+
+  private final EngineComponents parts;
+  private final Context context;
+  private final PoolSite site;
+
+  /// @param disk its name in the pool
+  /// @param parent the snapshot that it is stored on; null to create the disk
+  /// @param origin its id at the source
+  record Incoming(
+      String disk,
+      @Nullable SnapshotRow parent,
+      UUID origin,
+      String name,
+      Instant created,
+      PendingRemark remark) {}
+
+  SnapshotIntake(EngineComponents parts, PoolSite site) {
+    this.parts = parts;
+    this.context = parts.context();
+    this.site = site;
+  }
+
+  /// Checks that the pool can receive snapshots, and recovers interrupted transfers.
+  void prepare() throws IOException {
+    if (!site.virtual()) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "pool '" + site.row().name() + "' is external storage, which cannot receive replicas",
+          "Create a pool on virtual storage for them: varve pool create backup DIR.");
+    }
+    site.requirePresent();
+    parts.journal().recoverUnborn(site);
+    new PartialStreams(context, site).sweep();
+  }
+
+  /// Locks the transfer of a snapshot or a VM state.
+  static PoolLocks.Held lock(Context context, PoolSite site, UUID id) throws IOException {
+    PoolLocks.Held held = context.locks().tryJob(site, id);
+    if (held == null) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "another connection is sending the same snapshot",
+          "Retry when it has finished. A connection that hangs times out after some minutes.");
+    }
+    return held;
+  }
+
+  /// A peer's time, or now if it is implausible.
+  static Instant plausible(Context context, Instant time) {
+    Instant now = Instant.ofEpochMilli(context.now());
+    return time.isAfter(Instant.EPOCH) && time.isBefore(now.plus(CLOCK_SKEW)) ? time : now;
+  }
+
+  /// Changes without a base hide all content of the parent.
+  DiskAddress store(Incoming incoming, SnapshotChanges changes) throws IOException {
+    context.rows().requireWritable(site);
+    Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+    DiskAddress address =
+        new DiskAddress(site.row().name(), Names.check("disk", incoming.disk), null);
+    SnapshotRow parent = incoming.parent;
+    DiskRow disk = parent == null ? null : parts.resolver().disk(address).disk();
+    try (PoolLocks.Held lock = lock(context, site, incoming.origin);
+        Sources.Opened base = parent == null ? null : open(parent)) {
+      SnapshotChanges.Summary summary = changes.summary();
+      if (summary.baseSize() != 0 && (base == null || base.chain().size() != summary.baseSize())) {
+        throw new RefusedException(
+            ProblemCode.NOT_THE_BASE,
+            "the base of '%s' has another size than at the source".formatted(address),
+            "Delete that snapshot of the copy, and try again.");
+      }
+      LayerRow below =
+          parent == null ? null : context.read(tx -> Layers.require(tx, parent.layer()));
+      String key =
+          List.of(
+                  disk == null ? incoming.disk : disk.id() + disk.name(),
+                  below == null ? "" : below.id(),
+                  incoming.name,
+                  incoming.created.toEpochMilli(),
+                  summary)
+              .toString();
+      PartialLayer partial = new PartialLayer(context, site, lock.fence(), incoming.origin, key);
+      PartialLayer.Checkpoint ids = partial.checkpoint();
+      FreeSpaceGuard.in(context, site.folder())
+          .require("the replica", Math.max(1, summary.dataBytes() - ids.dataBytes()));
+      ReceiveSnapshot.Plan plan =
+          new ReceiveSnapshot.Plan(
+              site,
+              disk == null ? newDisk(incoming.disk, summary.size(), ids) : disk,
+              below,
+              ids.layer(),
+              ids.snapshot(),
+              Names.check("snapshot", incoming.name),
+              incoming.origin,
+              base == null
+                  ? Overlays.shape(site, summary.size())
+                  : Overlays.shape(site, ((Qcow2Layer) base.chain().top()).info(), summary.size()),
+              incoming.remark,
+              plausible(context, incoming.created));
+      Path filled =
+          partial.fill(
+              plan.header(context.now()),
+              base == null ? List.of() : base.chain().layers(),
+              base != null && summary.baseSize() == 0,
+              changes);
+      parts.receive().receiveFilled(plan, filled, tx -> requireFree(tx, plan));
+      partial.forget();
+    }
+    return address.at(incoming.name);
+  }
+
+  /// An open snapshot keeps merges away from the layers that the new one is backed by.
+  private Sources.Opened open(SnapshotRow snapshot) {
+    DiskAddress address = Replica.addressOf(context, site, snapshot);
+    return parts
+        .verbs()
+        .opening(
+            address,
+            found -> parts.sources().open(found, address, false, UnaryOperator.identity()));
+  }
+
+  private DiskRow newDisk(String name, long size, PartialLayer.Checkpoint ids) {
+    return new DiskRow(
+        ids.disk(), site.row().id(), ids.disk(), name, size, ids.active(), null, context.now(), 0);
+  }
+
+  private void requireFree(CatalogTx tx, ReceiveSnapshot.Plan plan) {
+    DiskRow disk = plan.disk();
+    if (plan.base() == null && tx.disk(disk.pool(), disk.name()).isPresent()) {
+      throw CloneLinked.diskExists(site, disk.name());
+    }
+    if (tx.snapshot(disk.id(), plan.name()).isPresent()) {
+      throw new AlreadyExistsException(
+          ProblemCode.SNAPSHOT_EXISTS,
+          "a snapshot '%s@%s' was created during the transfer".formatted(disk.name(), plan.name()),
+          "Try again.");
+    }
+  }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.vm.VmFile;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// Stores VM states for the snapshots that a pool has received.
+///
+/// A stored state is replaced only by one with more disks or with memory, and the replacement keeps
+/// the stored files. So a sender cannot alter the definition or firmware of an existing backup.
+final class StateIntake {
+  private final Context context;
+  private final PoolSite site;
+  private final StateFolder folder;
+
+  /// Copies one of [ReplicaState#files].
+  @FunctionalInterface
+  interface FileSource {
+    void copy(String name, OutputStream out) throws IOException;
+  }
+
+  StateIntake(Context context, PoolSite site) {
+    this.context = context;
+    this.site = site;
+    this.folder = StateFolder.of(context, site);
+  }
+
+  /// The state of each snapshot. After a crash there may be two; the more complete one counts.
+  static Map<UUID, SavedVmState> bySnapshot(List<SavedVmState> states) {
+    Comparator<SavedVmState> completeness =
+        Comparator.comparingInt((SavedVmState state) -> state.record().disks().size())
+            .thenComparing(state -> state.memory() != null);
+    Map<UUID, SavedVmState> result = new HashMap<>();
+    for (SavedVmState state : states) {
+      for (StateRecord.Member member : state.record().disks()) {
+        result.merge(member.snapshot(), state, (a, b) -> completeness.compare(a, b) >= 0 ? a : b);
+      }
+    }
+    return result;
+  }
+
+  /// @param members the local snapshot of each of the offer's disks
+  /// @param received the state comes from a peer
+  void store(ReplicaState offer, List<SnapshotRow> members, boolean received, FileSource source)
+      throws IOException {
+    try (PoolLocks.Held lock = SnapshotIntake.lock(context, site, offer.id())) {
+      Map<UUID, SavedVmState> stored = bySnapshot(folder.all());
+      List<SavedVmState> earlier =
+          members.stream()
+              .map(row -> stored.get(row.id()))
+              .filter(Objects::nonNull)
+              .distinct()
+              .toList();
+      if (earlier.size() > 1) {
+        throw new RefusedException(
+            ProblemCode.CONFLICT,
+            "the disks of %s@%s belong to different VM states".formatted(offer.vm(), offer.name()),
+            "Send the VM to another pool.");
+      }
+      SavedVmState previous = earlier.isEmpty() ? null : earlier.getFirst();
+      if (previous != null
+          && !improves(offer, members, previous.record(), previous.memory() != null)) {
+        return;
+      }
+      Map<String, Path> kept = previous == null ? Map.of() : previous.contents();
+      Map<String, StateFolder.Content> contents = new TreeMap<>();
+      offer.files().keySet().stream()
+          .filter(name -> previous == null || name.equals(ReplicaState.MEMORY))
+          .forEach(name -> contents.put(name, out -> source.copy(name, out)));
+      kept.forEach((name, file) ->
+          contents.put(
+              name,
+              out -> {
+                try (InputStream in = Files.newInputStream(file)) {
+                  in.transferTo(out);
+                }
+              }));
+      long bytes =
+          contents.keySet().stream().mapToLong(name -> offer.files().getOrDefault(name, 0L)).sum();
+      FreeSpaceGuard.in(context, site.root()).require("the VM state", Math.max(1, bytes));
+      folder.install(
+          lock.fence(),
+          record(offer, members, contents.keySet()),
+          contents,
+          offer.missingDisks(),
+          received || (previous != null && previous.isReceived()));
+      if (previous != null) {
+        folder.discard(previous.record().id());
+      }
+    }
+  }
+
+  private static boolean improves(
+      ReplicaState offer, List<SnapshotRow> members, StateRecord stored, boolean hasMemory) {
+    Set<UUID> ids = members.stream().map(SnapshotRow::id).collect(Collectors.toSet());
+    return stored.disks().stream().allMatch(member -> ids.contains(member.snapshot()))
+        && (ids.size() > stored.disks().size()
+            || (!hasMemory && offer.files().containsKey(ReplicaState.MEMORY)));
+  }
+
+  private StateRecord record(ReplicaState offer, List<SnapshotRow> members, Set<String> contents) {
+    List<StateRecord.Member> disks = new ArrayList<>();
+    for (int i = 0; i < members.size(); i++) {
+      SnapshotRow row = members.get(i);
+      disks.add(
+          new StateRecord.Member(
+              site.row().id(), row.disk(), row.id(), offer.disks().get(i).device()));
+    }
+    // The original paths belong to another host, and are not transferred.
+    List<VmFile> files =
+        contents.stream()
+            .filter(name -> name.startsWith(ReplicaState.FILE))
+            .map(name -> new VmFile(name.substring(ReplicaState.FILE.length()), Path.of(name)))
+            .toList();
+    return new StateRecord(
+        context.newId(),
+        offer.vm(),
+        offer.name(),
+        SnapshotIntake.plausible(context, offer.taken()).toEpochMilli(),
+        offer.asked(),
+        offer.reached(),
+        offer.program(),
+        disks,
+        files);
+  }
+}

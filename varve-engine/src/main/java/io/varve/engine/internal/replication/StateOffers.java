@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.replica.ReplicaState;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// Describes VM states to a peer, and validates the descriptions that come from one.
+final class StateOffers {
+  private static final int MAX_ENTRIES = 256;
+  private static final Pattern FILE_NAME = Pattern.compile("definition|memory|file-[\\w.-]{1,200}");
+
+  /// A definition is read into memory.
+  private static final long MAX_DEFINITION = 10L << 20;
+
+  /// The UEFI variables of an Arm guest have 64 MiB.
+  private static final long MAX_FILE = 256L << 20;
+
+  private static final long MAX_MEMORY = 1L << 50;
+
+  private StateOffers() {}
+
+  /// Finds a snapshot in the peer's terms.
+  @FunctionalInterface
+  interface Members {
+    ReplicaState.@Nullable Member of(StateRecord.Member member);
+  }
+
+  /// A stored state with all of its files. Disks that `members` does not find are listed as
+  /// missing.
+  static ReplicaState of(SavedVmState state, Members members) throws IOException {
+    StateRecord record = state.record();
+    List<ReplicaState.Member> disks = new ArrayList<>();
+    List<String> missing = new ArrayList<>(state.missingDisks());
+    for (StateRecord.Member each : record.disks()) {
+      ReplicaState.Member found = members.of(each);
+      if (found == null) {
+        missing.add(each.device());
+      } else {
+        disks.add(found);
+      }
+    }
+    Map<String, Long> files = new TreeMap<>();
+    for (Map.Entry<String, Path> each : state.contents().entrySet()) {
+      files.put(each.getKey(), Files.size(each.getValue()));
+    }
+    return new ReplicaState(
+        record.id(),
+        record.vm(),
+        record.name(),
+        Instant.ofEpochMilli(record.takenMillis()),
+        record.asked(),
+        Objects.requireNonNullElse(record.reached(), Consistency.CRASH),
+        record.program(),
+        disks,
+        missing,
+        files);
+  }
+
+  /// The part of a state that concerns some of its disks. Memory is useless without all of them.
+  static ReplicaState limited(
+      ReplicaState state, Predicate<ReplicaState.Member> keep, boolean memory) {
+    List<String> missing = new ArrayList<>(state.missingDisks());
+    state.disks().stream().filter(keep.negate()).forEach(each -> missing.add(each.device()));
+    Map<String, Long> files = new TreeMap<>(state.files());
+    if (!memory || !missing.isEmpty()) {
+      files.remove(ReplicaState.MEMORY);
+    }
+    return new ReplicaState(
+        state.id(),
+        state.vm(),
+        state.name(),
+        state.taken(),
+        state.asked(),
+        state.reached(),
+        state.program(),
+        state.disks().stream().filter(keep).toList(),
+        missing,
+        files);
+  }
+
+  /// @throws NotFoundException if the state has no such file
+  static void copy(SavedVmState state, String name, OutputStream out) throws IOException {
+    Path file = state.contents().get(name);
+    if (file == null) {
+      throw new NotFoundException(
+          ProblemCode.FILE_NOT_FOUND,
+          "the state of %s@%s has no file '%s'"
+              .formatted(state.record().vm(), state.record().name(), name),
+          "Choose another snapshot.");
+    }
+    byte[] chunk = new byte[RangeFrames.CHUNK];
+    try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+      for (int read = in.read(chunk); read > 0; read = in.read(chunk)) {
+        out.write(chunk, 0, read);
+      }
+    }
+  }
+
+  static void write(WireProtocol wire, ReplicaState state) throws IOException {
+    wire.line(
+        "state",
+        state.id(),
+        state.vm(),
+        state.name(),
+        state.taken().toEpochMilli(),
+        state.asked(),
+        state.reached(),
+        Objects.requireNonNullElse(state.program(), ""),
+        state.disks().size() + state.missingDisks().size() + state.files().size());
+    for (ReplicaState.Member member : state.disks()) {
+      wire.line("member", member.disk(), member.snapshot(), member.device());
+    }
+    for (String device : state.missingDisks()) {
+      wire.line("missing", device);
+    }
+    for (Map.Entry<String, Long> file : state.files().entrySet()) {
+      wire.line("file", file.getKey(), file.getValue());
+    }
+  }
+
+  /// @param first the `state` line
+  static ReplicaState read(WireProtocol wire, Words first) throws IOException {
+    List<ReplicaState.Member> disks = new ArrayList<>();
+    List<String> missing = new ArrayList<>();
+    Map<String, Long> files = new TreeMap<>();
+    for (long left = first.number(8, MAX_ENTRIES); left > 0; left--) {
+      Words line = wire.words();
+      switch (line.keyword()) {
+        case "member" -> disks.add(new ReplicaState.Member(line.name(1), line.id(2), line.text(3)));
+        case "missing" -> missing.add(line.text(1));
+        case "file" -> files.put(line.raw(1), line.number(2, maxSize(line)));
+        default -> throw line.invalid();
+      }
+    }
+    if (disks.isEmpty()
+        || disks.stream().map(ReplicaState.Member::snapshot).distinct().count() < disks.size()) {
+      throw first.invalid();
+    }
+    return new ReplicaState(
+        first.id(1),
+        first.text(2),
+        first.text(3),
+        first.time(4),
+        first.parse(5, Consistency::valueOf),
+        first.parse(6, Consistency::valueOf),
+        first.textOrNull(7),
+        disks,
+        missing,
+        files);
+  }
+
+  private static long maxSize(Words file) {
+    if (!FILE_NAME.matcher(file.raw(1)).matches()) {
+      throw file.invalid();
+    }
+    return switch (file.raw(1)) {
+      case ReplicaState.DEFINITION -> MAX_DEFINITION;
+      case ReplicaState.MEMORY -> MAX_MEMORY;
+      default -> MAX_FILE;
+    };
+  }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.replica.ReplicaState;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Sends the VM states of the snapshots that the replicas of one group have.
+final class StateTransfer {
+  private final Context context;
+  private final Sender sender;
+  private final Collection<DiskTransfer> disks;
+  private final boolean memory;
+
+  /// The number of disks with which each state was sent in this run.
+  private final Map<UUID, Integer> sent = new HashMap<>();
+
+  private final Set<String> warnings = new LinkedHashSet<>();
+
+  StateTransfer(Context context, Sender sender, Collection<DiskTransfer> disks, boolean memory) {
+    this.context = context;
+    this.sender = sender;
+    this.disks = disks;
+    this.memory = memory;
+  }
+
+  /// What was left out.
+  List<String> warnings() {
+    return List.copyOf(warnings);
+  }
+
+  void run() throws IOException {
+    List<SavedVmState> all =
+        new ArrayList<>(
+            StateIntake.bySnapshot(new VmStates(context).all()).values().stream()
+                .distinct()
+                .toList());
+    // The newest matters most if the connection breaks.
+    all.sort(
+        Comparator.comparingLong((SavedVmState state) -> state.record().takenMillis()).reversed());
+    for (SavedVmState state : all) {
+      if (state.record().disks().stream().anyMatch(member -> member(member) != null)) {
+        send(state);
+      }
+    }
+  }
+
+  private ReplicaState.@Nullable Member member(StateRecord.Member member) {
+    for (DiskTransfer disk : disks) {
+      Sender.Entry entry = disk.entry(member.snapshot());
+      if (entry != null) {
+        return new ReplicaState.Member(disk.name(), entry.id(), member.device());
+      }
+    }
+    return null;
+  }
+
+  private void send(SavedVmState state) throws IOException {
+    ReplicaState whole = StateOffers.of(state, this::member);
+    ReplicaState offer = StateOffers.limited(whole, _ -> true, memory);
+    boolean withMemory = offer.files().containsKey(ReplicaState.MEMORY);
+    List<Sender.Entry> there = new ArrayList<>();
+    for (StateRecord.Member member : state.record().disks()) {
+      disks.stream()
+          .map(disk -> disk.entry(member.snapshot()))
+          .filter(Objects::nonNull)
+          .forEach(there::add);
+    }
+    int count = offer.disks().size();
+    if (sent.getOrDefault(offer.id(), 0) >= count
+        || there.stream()
+            .anyMatch(each -> each.stateDisks() >= count && (each.memory() || !withMemory))) {
+      return;
+    }
+    sender.state(offer, (name, out) -> StateOffers.copy(state, name, out));
+    sent.put(offer.id(), count);
+    if (memory && offer.reached() == Consistency.MEMORY && state.memory() == null) {
+      warnings.add(
+          "the memory of %s@%s is not replicated, because it is stored inside an image or was deleted"
+              .formatted(offer.vm(), offer.name()));
+    } else if (!withMemory && whole.files().containsKey(ReplicaState.MEMORY)) {
+      warnings.add(
+          "the memory of %s@%s is not replicated%s"
+              .formatted(
+                  offer.vm(),
+                  offer.name(),
+                  memory ? ", because it needs all disks of the snapshot" : "; --memory sends it"));
+    }
+  }
+}

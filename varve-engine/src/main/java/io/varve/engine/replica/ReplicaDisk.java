@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// A replica with its tree.
+///
+/// @param source the id of the sender's disk; null if the sender did not give it
+/// @param vm the name of that disk's VM at the last transfer; null for none
+/// @param current the id of the snapshot that the source was on at the last complete transfer
+/// @param snapshots parents before their children
+public record ReplicaDisk(
+    String name,
+    @Nullable UUID source,
+    @Nullable String vm,
+    @Nullable UUID current,
+    List<ReplicaSnapshot> snapshots) {
+  public Optional<ReplicaSnapshot> snapshot(@Nullable UUID id) {
+    return snapshots.stream().filter(each -> each.id().equals(id)).findFirst();
+  }
+
+  public Optional<ReplicaSnapshot> snapshotNamed(String wanted) {
+    return snapshots.stream().filter(each -> each.name().equals(wanted)).findFirst();
+  }
+}

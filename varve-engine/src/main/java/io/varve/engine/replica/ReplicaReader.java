@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import java.io.OutputStream;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Read-only access to replicas, in a local pool or through ssh.
+///
+/// Names and numbers are validated, but descriptions, definitions and data are as untrusted as the
+/// sender and the peer. Methods throw [io.varve.engine.VarveException], with `IO_ERROR` if the
+/// connection broke; open a new reader then.
+///
+/// Thread-safe, but a remote reader answers one request at a time. Use one reader for bulk
+/// transfers and another for reads that a guest waits for.
+public interface ReplicaReader extends AutoCloseable {
+  ReplicaInventory list();
+
+  /// Copies a file of a VM state.
+  ///
+  /// @param file a key of [ReplicaState#files]
+  void copyFile(UUID state, String file, OutputStream out);
+
+  /// Opens a snapshot for random access. It stays readable until it is closed, even if it is
+  /// deleted meanwhile.
+  SnapshotContent open(String disk, UUID snapshot);
+
+  /// Opens the difference between two snapshots of one tree.
+  ///
+  /// @param base null for the whole snapshot
+  SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot);
+
+  @Override
+  void close();
+}

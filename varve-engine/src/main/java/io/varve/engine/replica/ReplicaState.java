@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import io.varve.engine.model.Consistency;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// What a VM snapshot has besides its disks.
+///
+/// @param vm the VM's name when the snapshot was taken
+/// @param name the snapshot's name then; [ReplicaSnapshot#name] follows renames
+/// @param program the hypervisor and its version; null if unknown
+/// @param disks in the VM's order
+/// @param missingDisks the device names of the VM's other disks, which the replica lacks
+/// @param files sizes by name: [#DEFINITION], [#MEMORY], and [#FILE] followed by `uefi-vars` or
+///   `tpm-…`
+public record ReplicaState(
+    UUID id,
+    String vm,
+    String name,
+    Instant taken,
+    Consistency asked,
+    Consistency reached,
+    @Nullable String program,
+    List<Member> disks,
+    List<String> missingDisks,
+    Map<String, Long> files) {
+  public static final String DEFINITION = "definition";
+  public static final String MEMORY = "memory";
+  public static final String FILE = "file-";
+
+  /// @param disk a [ReplicaDisk#name]
+  /// @param snapshot a [ReplicaSnapshot#id]
+  /// @param device its name in the VM, such as `vda`; empty if unknown
+  public record Member(String disk, UUID snapshot, String device) {}
+
+  public boolean contains(UUID snapshot) {
+    return disks.stream().anyMatch(member -> member.snapshot().equals(snapshot));
+  }
+}

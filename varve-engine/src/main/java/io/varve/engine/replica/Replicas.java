@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import java.io.Closeable;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The read side of replication. Every method may be called from any thread and throws
+/// [io.varve.engine.VarveException].
+public interface Replicas {
+  /// @param engine from [Varve#open], or a view
+  static Replicas of(Varve engine) {
+    return (Replicas) engine.copies();
+  }
+
+  /// Reads the replicas in a pool of this home.
+  ReplicaReader open(String pool);
+
+  /// Reads any disks of this home as if they were replicas, with all of their snapshots. The reader
+  /// names them by their addresses, `POOL/DISK`.
+  ReplicaReader openDisks(List<DiskAddress> disks);
+
+  /// Reads the replicas of a peer that runs [#serve].
+  ///
+  /// @param transport closed with the reader
+  ReplicaReader open(InputStream in, OutputStream out, Closeable transport);
+
+  /// Answers the requests of one reader until it disconnects. Changes nothing.
+  ///
+  /// @param sender only the replicas that were received under this name; null for all of the pool
+  void serve(String pool, @Nullable String sender, InputStream in, OutputStream out);
+
+  /// Like [io.varve.engine.Copies#receive], for a sender whose name is known from its ssh key. Its
+  /// replicas are recorded under that name, and no sender of another name can change or read them.
+  void receive(
+      String pool,
+      @Nullable String disk,
+      @Nullable String sender,
+      InputStream in,
+      OutputStream out);
+
+  /// Copies disks into a pool as ordinary disks: every snapshot with its time and description, and
+  /// the VM states. A new disk ends on its source's current snapshot. A fast clone stays one if its
+  /// original is copied too.
+  ///
+  /// Repeat the call to resume it, or to add newer snapshots. A disk that has local changes stays
+  /// where it is and only gets the snapshots.
+  ///
+  /// @param names the name in `pool` of each disk to copy, by [ReplicaDisk#name]
+  /// @param memory also copy saved guest memory
+  /// @return the address in `pool` of each snapshot, by [ReplicaSnapshot#id]
+  Map<UUID, DiskAddress> fetch(
+      ReplicaReader source, Map<String, String> names, String pool, boolean memory);
+}

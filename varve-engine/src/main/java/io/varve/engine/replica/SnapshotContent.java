@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/// An open snapshot of a [ReplicaReader]. Thread-safe. A call costs one round trip.
+public interface SnapshotContent extends AutoCloseable {
+  /// A range that holds data.
+  record Extent(long offset, long length) {}
+
+  long size();
+
+  /// Fills `dst`. The range must end within the size.
+  void read(long offset, ByteBuffer dst);
+
+  /// The parts of a range that hold data, ascending. The rest reads as zeros.
+  List<Extent> map(long offset, long length);
+
+  @Override
+  void close();
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.engine.Varve;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.Replicas;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.util.Map;
+
+/// Connects to replicas for reading.
+public final class ReplicaLinks {
+  private ReplicaLinks() {}
+
+  /// Checks that the caller may use the place, and opens a reader. Closing it ends the connection.
+  ///
+  /// @param place its disk is ignored
+  /// @param batch nobody can type a password
+  public static ReplicaReader read(OperationContext context, Destination place, boolean batch)
+      throws IOException {
+    return read(
+        context.varve(), context.environment(), CopyHandlers.authorized(place, context), batch);
+  }
+
+  /// The same for a place that was authorized earlier, as a job reconnects.
+  ///
+  /// @param environment may have `VARVE_SSH_READ` or `VARVE_SSH`
+  public static ReplicaReader read(
+      Varve varve, Map<String, String> environment, Destination place, boolean batch)
+      throws IOException {
+    Replicas replicas = Replicas.of(varve);
+    return place.host() == null
+        ? replicas.open(place.pool())
+        : PeerLink.toReader(replicas, environment, place, batch);
+  }
+}
