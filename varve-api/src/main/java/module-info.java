@@ -18,6 +18,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.cluster to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.copy to
       io.varve.cli,
       io.varve.ops,

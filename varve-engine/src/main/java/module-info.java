@@ -17,6 +17,8 @@ module io.varve.engine {
       io.varve.vm;
   exports io.varve.engine.model;
   exports io.varve.engine.policy;
+  exports io.varve.engine.internal.host to
+      io.varve.server;
   exports io.varve.engine.replica to
       io.varve.cli,
       io.varve.ops,

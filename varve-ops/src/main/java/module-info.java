@@ -54,6 +54,8 @@ module io.varve.ops {
       io.varve.cli,
       io.varve.server;
 
+  opens io.varve.ops to
+      tools.jackson.databind;
   opens io.varve.ops.token to
       tools.jackson.databind;
 }

@@ -23,6 +23,8 @@ module io.varve.server {
       io.varve.cli;
   exports io.varve.server.client to
       io.varve.cli;
+  exports io.varve.server.cluster to
+      io.varve.cli;
   exports io.varve.server.console to
       io.varve.cli;
   exports io.varve.server.disk to
@@ -37,6 +39,10 @@ module io.varve.server {
       io.varve.cli;
 
   opens io.varve.server.takeover to
+      tools.jackson.databind;
+  opens io.varve.server.cluster to
+      tools.jackson.databind;
+  opens io.varve.server.tls to
       tools.jackson.databind;
   opens io.varve.server.request to
       tools.jackson.databind;

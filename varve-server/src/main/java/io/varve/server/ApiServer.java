@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
+import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.openapi.OpenApiDocument;
 import io.varve.server.api.Api;
@@ -13,6 +14,7 @@ import io.varve.server.api.WriterHandlers;
 import io.varve.server.auth.Authenticator;
 import io.varve.server.auth.TokenAuthenticator;
 import io.varve.server.client.ServeLink;
+import io.varve.server.cluster.ServerMembership;
 import io.varve.server.console.ConsoleService;
 import io.varve.server.disk.DiskService;
 import io.varve.server.http.HttpHandler;
@@ -45,6 +47,7 @@ final class ApiServer implements Closeable {
   private final InstantSource clock;
   private final @Nullable ListeningSocket network;
   private final List<HttpListener> listeners = new ArrayList<>();
+  private final ServerMembership membership;
   private @Nullable ListeningSocket local;
   private @Nullable TrackedRequests tracked;
   private @Nullable ConsoleService console;
@@ -54,6 +57,7 @@ final class ApiServer implements Closeable {
     this.options = options;
     this.clock = options.clock();
     this.network = network;
+    this.membership = new ServerMembership(options.home(), clock, options.log());
   }
 
   /// Binds the network socket, which is quick. Call it before any disk is served; clients wait
@@ -83,13 +87,15 @@ final class ApiServer implements Closeable {
     local = unix;
     Dispatcher dispatcher =
         new Dispatcher(
-            new Dispatcher.Environment(() -> varve, options.home(), clock, System.getenv()));
+            new Dispatcher.Environment(
+                () -> varve, options.home(), clock, System.getenv(), membership));
     TrackedRequests requests =
         new TrackedRequests(dispatcher, options.home(), clock, options.log());
     tracked = requests;
     WriterHandlers.register(dispatcher.handlers(), disks.writer());
     requests.register(dispatcher.handlers());
     TakeoverService.register(varve, dispatcher, options.log());
+    membership.register(dispatcher.handlers());
     dispatcher
         .handlers()
         .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));
@@ -97,9 +103,12 @@ final class ApiServer implements Closeable {
     Function<Authenticator, HttpHandler> api = each -> new Api(each, dispatcher, requests, metrics);
     ConsoleService page =
         new ConsoleService(
-            api, new TokenAuthenticator(options.home(), clock, options.log()), clock);
+            api,
+            new TokenAuthenticator(options.home(), membership::refreshTokens, clock, options.log()),
+            clock);
     console = page;
     page.register(dispatcher.handlers());
+    membership.start(api);
     listeners.add(
         HttpListener.start(unix, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
     HttpsOptions https = options.https();
@@ -130,6 +139,10 @@ final class ApiServer implements Closeable {
     }
   }
 
+  Membership membership() {
+    return membership;
+  }
+
   /// The address on the network; null without `--https`.
   @Nullable URI url() {
     return url;
@@ -138,7 +151,8 @@ final class ApiServer implements Closeable {
   @Override
   public void close() throws IOException {
     try (ListeningSocket _ = local;
-        network) {
+        network;
+        membership) {
       if (tracked != null) {
         tracked.close();
       }

@@ -5,6 +5,7 @@ import io.varve.engine.Varve;
 import io.varve.ffi.socket.ServiceNotice;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
+import io.varve.ops.cluster.Membership;
 import io.varve.server.client.ServeLink;
 import io.varve.server.disk.DiskService;
 import io.varve.server.disk.ExportManager;
@@ -141,6 +142,10 @@ public final class DiskServer implements Closeable {
   /// What is served.
   public ExportManager exports() {
     return disks.exports();
+  }
+
+  public Membership membership() {
+    return api.membership();
   }
 
   DiskService disks() {

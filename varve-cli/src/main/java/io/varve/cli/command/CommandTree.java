@@ -47,6 +47,7 @@ public final class CommandTree {
     commands.put("attach", AttachAction::new);
     commands.put("detach", DetachAction::new);
     commands.put("host", HostGroup::new);
+    commands.put("cluster", ClusterGroup::new);
     commands.put("schedule", ScheduleGroup::new);
     commands.put("copy", CopyGroup::new);
     commands.put("upkeep", UpkeepAction::new);

@@ -4,7 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.session.ConsoleLogin;
 import io.varve.api.session.OpenConsole;
 import io.varve.api.session.SessionOperations;
-import io.varve.engine.serve.DiskHost;
+import io.varve.server.client.ServeLink;
 import io.varve.server.console.PageFiles;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.remote.NotConnectedException;
@@ -41,10 +41,10 @@ final class ConsoleAction extends Action {
   @Override
   void run(Session session) throws IOException, InterruptedException {
     session.requireLocal();
-    String address = DiskHost.of(session.varve()).announced();
-    if (address != null) {
+    Path announced = ServeLink.homeSocket(session.home());
+    if (announced != null) {
       try {
-        printLogin(session, Path.of(address.substring(address.indexOf(':') + 1)));
+        printLogin(session, announced);
         return;
       } catch (NotConnectedException e) {
         // A server that has crashed leaves its address behind. One that runs refuses a second.

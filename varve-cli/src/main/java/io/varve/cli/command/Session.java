@@ -15,9 +15,12 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Caller;
+import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
 import io.varve.server.client.ServeLink;
+import io.varve.server.cluster.ClusterRequests;
+import io.varve.server.cluster.CommandMembership;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -75,7 +78,29 @@ final class Session implements AutoCloseable {
   ///
   /// @throws io.varve.api.ApiException if it is refused or fails
   <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
-    Response<R> response = client().call(operation, request, observer);
+    return call(client(), operation, request);
+  }
+
+  /// Runs an operation that only the server of a cluster's member has.
+  <Q extends Record, R> R callMember(Operation<Q, R> operation, Q request) throws IOException {
+    if (!isRemote()) {
+      ClusterRequests.requireMember(home());
+    }
+    return callStartingServer(operation, request);
+  }
+
+  /// Runs an operation on the home's server, which is started if necessary and keeps running.
+  <Q extends Record, R> R callStartingServer(Operation<Q, R> operation, Q request)
+      throws IOException {
+    return call(isRemote() ? client() : HomeServer.start(this, home()), operation, request);
+  }
+
+  Path home() {
+    return VarveHome.resolve(root.home, terminal.environment());
+  }
+
+  private <Q extends Record, R> R call(Client target, Operation<Q, R> operation, Q request) {
+    Response<R> response = target.call(operation, request, observer);
     warnings.addAll(response.warnings());
     return response.result();
   }
@@ -127,11 +152,12 @@ final class Session implements AutoCloseable {
       client = RemoteServer.connect(root);
     }
     if (client == null) {
-      Path home = VarveHome.resolve(root.home, terminal.environment());
+      Path home = home();
+      Membership membership = new CommandMembership(home);
       client =
           new Dispatcher(
                   new Dispatcher.Environment(
-                      this::varve, home, terminal.clock(), terminal.environment()))
+                      this::varve, home, terminal.clock(), terminal.environment(), membership))
               .client(Caller.trusted(System.getProperty("user.name", ""), Channel.COMMAND));
     }
     return client;

@@ -7,7 +7,8 @@ import java.util.Optional;
 /// A small linearizable key-value store that all members share. Thread-safe.
 ///
 /// Its content is lost when the cluster is rebuilt, so it must never hold the only record of
-/// anything about data. Keys that begin with `hosts/`, `alive/`, `join/` or `tokens/` are taken.
+/// anything about data. Keys that begin with `hosts/`, `alive/`, `maintenance/`, `revoked/`,
+/// `join/` or `tokens/` are taken. A witness cannot use it.
 ///
 /// Every method throws an `ApiException` with the code `no-quorum` if no majority answers within a
 /// few seconds. A write may then still take effect.

@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -13,9 +14,16 @@ import org.jspecify.annotations.Nullable;
 /// @param members hosts and witnesses, by name
 /// @param noQuorum why this host is not part of a live majority, with the code `no-quorum`; null if
 ///   it is
-public record ClusterView(List<Member> members, @Nullable Problem noQuorum) {
+/// @param voters the members that vote in the etcd that Varve runs
+public record ClusterView(List<Member> members, @Nullable Problem noQuorum, Set<UUID> voters) {
   public ClusterView {
     members = List.copyOf(members);
+    voters = Set.copyOf(voters);
+  }
+
+  /// Without voters, as with an existing etcd.
+  public ClusterView(List<Member> members, @Nullable Problem noQuorum) {
+    this(members, noQuorum, Set.of());
   }
 
   public boolean hasQuorum() {

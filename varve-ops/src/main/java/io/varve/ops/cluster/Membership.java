@@ -14,7 +14,8 @@ public interface Membership {
   Optional<Cluster> cluster();
 
   /// Starts a task whenever this server is in a cluster, at once if it already is. The task's
-  /// result is closed when the host leaves or the server stops. A command never starts the task.
+  /// result is closed when the host leaves or the server stops. A command or a witness never starts
+  /// the task.
   ///
   /// @param task must not block; the cluster may have no quorum yet
   default void whileMember(Function<Cluster, Closeable> task) {}

@@ -4,6 +4,7 @@ package io.varve.ops.dispatch;
 import io.varve.ops.Handlers;
 import io.varve.ops.audit.AuditHandlers;
 import io.varve.ops.clone.CloneHandlers;
+import io.varve.ops.cluster.ClusterResults;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.data.DataHandlers;
 import io.varve.ops.disk.DiskHandlers;
@@ -38,6 +39,7 @@ enum Feature {
   AUDIT,
   METRICS,
   TOKEN,
+  CLUSTER,
   SNAPSHOT;
 
   void register(Handlers handlers) {
@@ -57,6 +59,7 @@ enum Feature {
       case EXPORT -> ExportHandlers.register(handlers);
       case AUDIT -> AuditHandlers.register(handlers);
       case METRICS -> MetricsCollector.register(handlers);
+      case CLUSTER -> ClusterResults.register(handlers);
       case TOKEN -> TokenHandlers.register(handlers);
       case SNAPSHOT -> SnapshotHandlers.register(handlers);
     }

@@ -3,15 +3,19 @@ package io.varve.ops.dispatch;
 
 import io.varve.api.Operation;
 import io.varve.api.Problem;
+import io.varve.api.Secret;
 import io.varve.api.audit.AuditRecord;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
+import java.lang.reflect.RecordComponent;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /// Writes the audit records of one request. A start without an outcome marks a crash.
 final class RequestAudit {
@@ -65,8 +69,18 @@ final class RequestAudit {
             subject(),
             context.pools(),
             outcome,
-            ApiJson.tree(request),
+            withoutSecrets(),
             problem));
+  }
+
+  private JsonNode withoutSecrets() {
+    ObjectNode fields = (ObjectNode) ApiJson.tree(request);
+    for (RecordComponent field : request.getClass().getRecordComponents()) {
+      if (field.isAnnotationPresent(Secret.class)) {
+        fields.remove(RecordFields.name(field));
+      }
+    }
+    return fields;
   }
 
   /// What the request names, as on the command line: `main/web@monday`.

@@ -178,6 +178,17 @@ public final class RequestCodec {
         target = target.replace("{" + name + "}", escape(text));
       }
     }
+    // An older server refuses a field that it does not know, so only those in use are sent.
+    components(operation)
+        .forEach((name, field) -> {
+          JsonNode value = fields.path(name);
+          if ((field.getType() == boolean.class && value.isBoolean() && !value.booleanValue())
+              || (value.isArray()
+                  && value.isEmpty()
+                  && !RecordFields.isNullable(field.getAnnotatedType()))) {
+            fields.remove(name);
+          }
+        });
     if (operation.flag() != null) {
       fields.put(operation.flag(), true);
     }

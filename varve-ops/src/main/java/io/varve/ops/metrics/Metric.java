@@ -23,6 +23,10 @@ enum Metric {
   REPLICA_SNAPSHOTS_BEHIND("Snapshots that the replica lacks."),
   REPLICA_UPDATED_TIMESTAMP_SECONDS("When the replica was last updated; 0 if never."),
   JOBS("Jobs in each state, other than done and cancelled."),
+  CLUSTER_QUORUM("1 if this host is part of a live majority of its cluster."),
+  CLUSTER_MEMBER_UP("1 if the member's server is alive. Absent without a quorum."),
+  CLUSTER_MEMBER_VOTER("1 if the member votes in the etcd that Varve runs."),
+  CLUSTER_MEMBER_MAINTENANCE("1 if the member is in maintenance."),
   COLLECTOR_FAILED("1 if some of this collector's series are missing because of an error.");
 
   private final String help;

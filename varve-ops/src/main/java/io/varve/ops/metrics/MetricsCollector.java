@@ -17,6 +17,8 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
 import java.io.File;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,6 +58,7 @@ public final class MetricsCollector {
         attempt("jobs", () -> jobs(pool.name()));
       }
     }
+    context.cluster().ifPresent(cluster -> cluster(cluster.recentView()));
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
@@ -112,6 +115,19 @@ public final class MetricsCollector {
     for (JobState state : EnumSet.complementOf(EnumSet.of(JobState.DONE, JobState.CANCELLED))) {
       long count = jobs.stream().filter(job -> job.state() == state).count();
       add(Metric.JOBS, Map.of("pool", pool, "state", Enums.word(state)), count);
+    }
+  }
+
+  private void cluster(ClusterView view) {
+    add(Metric.CLUSTER_QUORUM, Map.of(), view.hasQuorum());
+    for (Member member : view.members()) {
+      Map<String, String> labels =
+          Map.of("host", member.name(), "role", member.witness() ? "witness" : "host");
+      if (view.hasQuorum()) {
+        add(Metric.CLUSTER_MEMBER_UP, labels, member.alive());
+      }
+      add(Metric.CLUSTER_MEMBER_VOTER, labels, view.voters().contains(member.id()));
+      add(Metric.CLUSTER_MEMBER_MAINTENANCE, labels, member.maintenance());
     }
   }
 

@@ -10,6 +10,8 @@ import io.varve.api.token.TokenOperations;
 import io.varve.engine.model.PointInTime;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.cluster.Member;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -23,11 +25,36 @@ public final class TokenHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(TokenOperations.CREATE, TokenHandlers::create);
-    handlers.add(
-        TokenOperations.LIST, (_, context) -> new TokenStore(context.home()).list(context::warn));
+    handlers.add(TokenOperations.LIST, (_, context) -> list(context));
     handlers.add(
         TokenOperations.REVOKE,
-        (request, context) -> new TokenStore(context.home()).revoke(request.name()));
+        (request, context) -> {
+          ClusterTokens shared = shared(context);
+          return shared == null
+              ? new TokenStore(context.home()).revoke(request.name())
+              : shared.revoke(request.name());
+        });
+  }
+
+  /// Null on a single host, and on a witness, which has tokens of its own.
+  private static @Nullable ClusterTokens shared(OperationContext context) {
+    Cluster cluster = context.cluster().orElse(null);
+    if (cluster == null
+        || cluster.recentView().find(cluster.hostId()).filter(Member::witness).isPresent()) {
+      return null;
+    }
+    return new ClusterTokens(cluster.store());
+  }
+
+  private static List<Token> list(OperationContext context) throws IOException {
+    ClusterTokens shared = shared(context);
+    if (shared != null) {
+      if (context.cluster().orElseThrow().recentView().hasQuorum()) {
+        return shared.list(context::warn);
+      }
+      context.warn("the cluster has no quorum, so these are the last known tokens");
+    }
+    return new TokenStore(context.home()).list(context::warn);
   }
 
   private static IssuedToken create(CreateToken request, OperationContext context)
@@ -48,13 +75,20 @@ public final class TokenHandlers {
             pools,
             now.truncatedTo(ChronoUnit.MILLIS),
             expiry(request.expires(), now));
-    return new IssuedToken(token, new TokenStore(context.home()).create(token));
+    ClusterTokens shared = shared(context);
+    return new IssuedToken(
+        token,
+        shared == null ? new TokenStore(context.home()).create(token) : shared.create(token));
   }
 
   private static @Nullable Instant expiry(@Nullable String text, Instant now) {
-    if (text == null || text.equalsIgnoreCase("never")) {
-      return null;
-    }
+    return text == null || text.equalsIgnoreCase("never") ? null : future(text, now);
+  }
+
+  /// Parses the field `expires` of a request.
+  ///
+  /// @throws ApiException unless it is a time after `now`
+  public static Instant future(String text, Instant now) {
     Instant expires;
     try {
       expires = PointInTime.ahead(text, now, ZoneId.systemDefault());

@@ -21,6 +21,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -54,28 +56,56 @@ public final class TokenStore {
   ///
   /// @throws ApiException if the name is invalid or taken
   public String create(Token token) throws IOException {
-    if (!VALID_NAME.matcher(token.name()).matches()) {
+    String bearer = newBearer(token.name());
+    AtomicFile.createFolder(folder);
+    try {
+      AtomicFile.of(file(token.name())).create(encode(token, bearer));
+    } catch (FileAlreadyExistsException _) {
+      throw exists(token.name());
+    }
+    return bearer;
+  }
+
+  static String newBearer(String name) {
+    if (!VALID_NAME.matcher(name).matches()) {
       throw ApiException.usage(
-          "token name '" + token.name() + "' is not allowed",
+          "token name '" + name + "' is not allowed",
           "Use 1 to 63 ASCII letters, digits, '.', '_' or '-', beginning with a letter or digit.");
     }
     byte[] secret = new byte[SECRET_BYTES];
     new SecureRandom().nextBytes(secret);
-    String bearer = "varve_" + token.name() + "_" + HexFormat.of().formatHex(secret);
-    AtomicFile.createFolder(folder);
-    try {
-      AtomicFile.of(file(token.name()))
-          .create(ApiJson.compact(new Entry(token, Sha256.hex(bearer))) + "\n");
-    } catch (FileAlreadyExistsException e) {
-      throw new ApiException(
-          Problem.of(
-              409,
-              "token-exists",
-              "a token named '" + token.name() + "' already exists",
-              "Choose another name, or revoke it first: varve token revoke " + token.name()),
-          e);
-    }
-    return bearer;
+    return "varve_" + name + "_" + HexFormat.of().formatHex(secret);
+  }
+
+  static String encode(Token token, String bearer) {
+    return ApiJson.compact(new Entry(token, Sha256.hex(bearer))) + "\n";
+  }
+
+  /// Strict, because a restriction that is missing or not understood must not widen the token.
+  static Entry decode(String json) {
+    return ApiJson.mapper()
+        .readerFor(Entry.class)
+        .with(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+        .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+        .readValue(json);
+  }
+
+  static ApiException exists(String name) {
+    return new ApiException(
+        Problem.of(
+            409,
+            "token-exists",
+            "a token named '" + name + "' already exists",
+            "Choose another name, or revoke it first: varve token revoke " + name));
+  }
+
+  static ApiException notFound(String name) {
+    return new ApiException(
+        Problem.of(
+            404,
+            "token-not-found",
+            "there is no token named '" + name + "'",
+            "List the tokens: varve token list"));
   }
 
   /// The token with this bearer value, which may have expired; null if there is none.
@@ -95,19 +125,14 @@ public final class TokenStore {
   /// @param unreadable receives a message for each file that is left out
   public List<Token> list(Consumer<String> unreadable) throws IOException {
     List<Token> tokens = new ArrayList<>();
-    if (Files.isDirectory(folder)) {
-      try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
-        for (Path file : files) {
-          String name = file.getFileName().toString();
-          try {
-            Entry entry = read(name.substring(0, name.length() - SUFFIX.length()));
-            if (entry != null) {
-              tokens.add(entry.token());
-            }
-          } catch (IOException e) {
-            unreadable.accept(Problems.of(e).detail());
-          }
+    for (String name : names()) {
+      try {
+        Entry entry = read(name);
+        if (entry != null) {
+          tokens.add(entry.token());
         }
+      } catch (IOException e) {
+        unreadable.accept(Problems.of(e).detail());
       }
     }
     tokens.sort(Comparator.comparing(Token::name));
@@ -120,28 +145,61 @@ public final class TokenStore {
   public Token revoke(String name) throws IOException {
     Entry entry = VALID_NAME.matcher(name).matches() ? read(name) : null;
     if (entry == null) {
-      throw new ApiException(
-          Problem.of(
-              404,
-              "token-not-found",
-              "there is no token named '" + name + "'",
-              "List the tokens: varve token list"));
+      throw notFound(name);
     }
     AtomicFile.of(file(name)).delete();
     return entry.token();
   }
 
+  /// The content of each token's file, by name.
+  public Map<String, String> entries() throws IOException {
+    Map<String, String> entries = new TreeMap<>();
+    for (String name : names()) {
+      entries.put(name, text(name));
+    }
+    return entries;
+  }
+
+  /// Makes these the only tokens. Revocations come first, because they need no free space.
+  public void replaceAll(Map<String, String> entries) throws IOException {
+    Map<String, String> present = entries();
+    for (Map.Entry<String, String> each : present.entrySet()) {
+      if (!each.getValue().equals(entries.get(each.getKey()))) {
+        AtomicFile.of(file(each.getKey())).delete();
+      }
+    }
+    for (Map.Entry<String, String> each : entries.entrySet()) {
+      String name = each.getKey();
+      if (VALID_NAME.matcher(name).matches() && !each.getValue().equals(present.get(name))) {
+        AtomicFile.createFolder(folder);
+        AtomicFile.of(file(name)).write(each.getValue());
+      }
+    }
+  }
+
+  private List<String> names() throws IOException {
+    List<String> names = new ArrayList<>();
+    if (Files.isDirectory(folder)) {
+      try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
+        for (Path file : files) {
+          String name = file.getFileName().toString();
+          names.add(name.substring(0, name.length() - SUFFIX.length()));
+        }
+      }
+    }
+    return names;
+  }
+
+  private String text(String name) throws IOException {
+    return new String(Files.readAllBytes(file(name)), StandardCharsets.UTF_8);
+  }
+
   private @Nullable Entry read(String name) throws IOException {
     try {
-      return ApiJson.mapper()
-          .readerFor(Entry.class)
-          .with(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-          .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
-          .readValue(Files.readAllBytes(file(name)));
+      return decode(text(name));
     } catch (NoSuchFileException _) {
       return null;
     } catch (JacksonException e) {
-      // Strict, because a restriction that is missing or not understood must not widen the token.
       throw new IOException(
           file(name) + ": not a token of this version of Varve; delete the file to revoke it", e);
     }

@@ -79,7 +79,7 @@ public final class Api implements HttpHandler {
           Problem.of(
               404,
               "not-found",
-              "no such resource: " + exchange.method() + " " + exchange.path(),
+              ApiProtocol.NO_ROUTE + exchange.method() + " " + exchange.path(),
               "List the resources: GET " + ApiProtocol.BASE_PATH + "/openapi."));
     }
     exchange.setHeader("Allow", String.join(", ", allowed));

@@ -34,13 +34,17 @@ public final class TokenAuthenticator implements Authenticator {
       "Create a token on the server: varve token create NAME --role ROLE";
 
   private final TokenStore tokens;
+  private final Runnable refresh;
   private final AuditLog audit;
   private final InstantSource clock;
   private final Consumer<String> log;
   private final FailedLogins failures = new FailedLogins();
   private final Map<String, Integer> inProgress = new ConcurrentHashMap<>();
 
-  public TokenAuthenticator(Path home, InstantSource clock, Consumer<String> log) {
+  /// @param refresh brings the home's tokens up to date before each login
+  public TokenAuthenticator(
+      Path home, Runnable refresh, InstantSource clock, Consumer<String> log) {
+    this.refresh = refresh;
     this.tokens = new TokenStore(home);
     this.audit = new AuditLog(home);
     this.clock = clock;
@@ -67,6 +71,7 @@ public final class TokenAuthenticator implements Authenticator {
 
   /// Authenticates a request with a token that was presented earlier.
   public Login authenticate(HttpExchange exchange, String bearer) {
+    refresh.run();
     Token token;
     try {
       token = verify(bearer);

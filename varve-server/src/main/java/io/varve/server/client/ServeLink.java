@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /// Reaches a server of this host through its API socket.
 public final class ServeLink implements ServerLink {
@@ -36,11 +37,20 @@ public final class ServeLink implements ServerLink {
   ///
   /// @throws io.varve.engine.NotFoundException if no server has been started
   public static ApiClient homeServer(Path home) throws IOException {
+    Path socket = homeSocket(home);
+    if (socket == null) {
+      throw ExportControl.noServer(null);
+    }
+    return ApiClient.local(socket);
+  }
+
+  /// The API socket that a home's server has announced, or null. It may have crashed since.
+  public static @Nullable Path homeSocket(Path home) throws IOException {
     try {
       String address = Files.readString(home.resolve("server")).strip();
-      return ApiClient.local(Path.of(address.substring(address.indexOf(':') + 1)));
-    } catch (NoSuchFileException e) {
-      throw ExportControl.noServer(e);
+      return Path.of(address.substring(address.indexOf(':') + 1));
+    } catch (NoSuchFileException _) {
+      return null;
     }
   }
 }

@@ -10,6 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
 import org.eclipse.jetty.http.HttpCookie;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
@@ -78,6 +80,16 @@ public final class HttpExchange {
   public boolean hasHeaderValue(String name, String value) {
     return request.getHeaders().getCSV(name, false).stream()
         .anyMatch(each -> each.split(";", 2)[0].strip().equalsIgnoreCase(value));
+  }
+
+  /// @throws SSLPeerUnverifiedException without TLS
+  public SSLSession tlsSession() throws SSLPeerUnverifiedException {
+    EndPoint.SslSessionData tls =
+        request.getConnectionMetaData().getConnection().getEndPoint().getSslSessionData();
+    if (tls == null) {
+      throw new SSLPeerUnverifiedException("the connection does not use TLS");
+    }
+    return tls.sslSession();
   }
 
   /// The client's IP address. Only for TCP.

@@ -67,9 +67,20 @@ public final class HttpListener implements Closeable {
   public static HttpListener start(
       ListeningSocket socket, @Nullable SSLContext tls, HttpLimits limits, HttpHandler handler)
       throws IOException {
-    HttpListener listener = new HttpListener(socket, handler, limits);
+    return start(new HttpListener(socket, handler, limits), protocols(tls, false));
+  }
+
+  /// Like `start`, and asks clients for a certificate. The handler decides what a client without
+  /// one may do.
+  public static HttpListener mutual(ListeningSocket socket, SSLContext tls, HttpHandler handler)
+      throws IOException {
+    return start(new HttpListener(socket, handler, HttpLimits.DEFAULT), protocols(tls, true));
+  }
+
+  private static HttpListener start(HttpListener listener, ConnectionFactory[] protocols)
+      throws IOException {
     try {
-      listener.start(tls);
+      listener.start(protocols);
       return listener;
     } catch (Exception e) {
       listener.close();
@@ -77,8 +88,8 @@ public final class HttpListener implements Closeable {
     }
   }
 
-  private void start(@Nullable SSLContext tls) throws Exception {
-    SocketConnector connector = new SocketConnector(server, socket, connections, protocols(tls));
+  private void start(ConnectionFactory[] protocols) throws Exception {
+    SocketConnector connector = new SocketConnector(server, socket, connections, protocols);
     connector.setIdleTimeout(limits.idle().toMillis());
     server.addConnector(connector);
     server.setErrorHandler(this::refuse);
@@ -94,7 +105,7 @@ public final class HttpListener implements Closeable {
     sweep();
   }
 
-  private static ConnectionFactory[] protocols(@Nullable SSLContext tls) {
+  private static ConnectionFactory[] protocols(@Nullable SSLContext tls, boolean mutual) {
     HttpConfiguration config = new HttpConfiguration();
     config.setSendServerVersion(false);
     config.setRequestHeaderSize(HttpLimits.HEADER_BYTES);
@@ -111,6 +122,7 @@ public final class HttpListener implements Closeable {
     context.setSslContext(tls);
     context.setIncludeProtocols("TLSv1.3", "TLSv1.2");
     context.setRenegotiationAllowed(false);
+    context.setWantClientAuth(mutual);
     return new ConnectionFactory[] {new SslConnectionFactory(context, http.getProtocol()), http};
   }
 

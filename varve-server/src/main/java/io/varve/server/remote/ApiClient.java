@@ -43,17 +43,25 @@ public final class ApiClient implements Client {
 
   private final HttpTransport transport;
 
-  private ApiClient(HttpTransport transport) {
+  private final @Nullable String key;
+
+  private ApiClient(HttpTransport transport, @Nullable String key) {
     this.transport = transport;
+    this.key = key;
+  }
+
+  /// @param key the idempotency key of [#call], for an operation that accepts one
+  public static ApiClient over(HttpTransport transport, String key) {
+    return new ApiClient(transport, key);
   }
 
   /// A client of the server with this API socket.
   public static ApiClient local(Path socket) {
-    return new ApiClient(HttpTransport.unix(socket, TIMEOUT));
+    return new ApiClient(HttpTransport.unix(socket, TIMEOUT), null);
   }
 
   public static ApiClient remote(URI server, ServerTrust trust, @Nullable String token) {
-    return new ApiClient(HttpTransport.https(server, trust, token, TIMEOUT));
+    return new ApiClient(HttpTransport.https(server, trust, token, TIMEOUT), null);
   }
 
   @Override
@@ -96,7 +104,7 @@ public final class ApiClient implements Client {
         transport.send(
             encoded.method(),
             ApiProtocol.BASE_PATH + encoded.target(),
-            watch ? Map.of("Accept", ApiProtocol.EVENT_STREAM) : Map.of(),
+            watch ? headersOfCall(operation) : Map.of(),
             body == null ? null : body.getBytes(StandardCharsets.UTF_8));
     if (response.status() == 200 && operation.resultType() == Download.class) {
       @SuppressWarnings("unchecked") // R is Download.
@@ -115,6 +123,12 @@ public final class ApiClient implements Client {
     } catch (JacksonException e) {
       throw new IOException("it is not the JSON that this version of Varve expects", e);
     }
+  }
+
+  private Map<String, String> headersOfCall(Operation<?, ?> operation) {
+    return key != null && operation.acceptsKey()
+        ? Map.of("Accept", ApiProtocol.EVENT_STREAM, "Idempotency-Key", key)
+        : Map.of("Accept", ApiProtocol.EVENT_STREAM);
   }
 
   private ApiException refusal(HttpTransport.Response response) throws IOException {

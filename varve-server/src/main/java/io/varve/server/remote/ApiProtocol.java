@@ -16,6 +16,9 @@ public final class ApiProtocol {
   /// Followed by the percent-encoded file name, in `Content-Disposition`.
   public static final String ATTACHMENT = "attachment; filename*=UTF-8''";
 
+  /// Begins the detail of the problem for a route that the server does not have.
+  public static final String NO_ROUTE = "no such resource: ";
+
   // The names of events.
   public static final String STARTED = "started";
   public static final String PROGRESS = "progress";
@@ -31,7 +34,7 @@ public final class ApiProtocol {
     return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20").replace("*", "%2A");
   }
 
-  static String decode(String text) {
+  public static String decode(String text) {
     return URLDecoder.decode(text, StandardCharsets.UTF_8);
   }
 }

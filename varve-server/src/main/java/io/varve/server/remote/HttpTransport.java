@@ -38,7 +38,8 @@ public final class HttpTransport {
   private static final Http1Config LIMITS =
       Http1Config.custom().setMaxHeaderCount(100).setMaxLineLength(16 << 10).build();
 
-  private interface Connector {
+  /// Opens the connection for one request, with its timeout set.
+  public interface Connector {
     Socket connect() throws IOException;
   }
 
@@ -67,6 +68,14 @@ public final class HttpTransport {
       headers.put("Authorization", "Bearer " + token);
     }
     return new HttpTransport(server.toString(), () -> connect(server, trust, timeout), headers);
+  }
+
+  /// @param address names the server in messages
+  public static HttpTransport over(
+      String address, Connector connector, Map<String, String> headers) {
+    Map<String, String> all = new HashMap<>(headers);
+    all.put("Host", "varve");
+    return new HttpTransport(address, connector, all);
   }
 
   private static Socket connect(Path socket, Duration timeout) throws IOException {

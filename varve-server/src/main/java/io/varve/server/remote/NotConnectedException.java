@@ -7,7 +7,7 @@ import java.io.IOException;
 public final class NotConnectedException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  NotConnectedException(String message, IOException cause) {
+  public NotConnectedException(String message, IOException cause) {
     super(message, cause);
   }
 }

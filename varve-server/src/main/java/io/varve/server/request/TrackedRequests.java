@@ -103,7 +103,7 @@ public final class TrackedRequests implements AutoCloseable {
       Operation<Q, ?> operation, Q request, Caller caller, @Nullable String key, boolean async)
       throws IOException {
     String owner = owner(caller);
-    String id = key == null ? UUID.randomUUID().toString() : idOf(owner, key);
+    String id = key == null ? UUID.randomUUID().toString() : idOf(caller, key);
     String digest = Sha256.hex(operation.id() + ApiJson.compact(request));
     RequestRecord record = new RequestRecord(owner, digest, running(id, operation, request));
     TrackedRequest tracked =
@@ -142,8 +142,13 @@ public final class TrackedRequests implements AutoCloseable {
         .formatted(caller.channel(), caller.name(), caller.role(), new TreeSet<>(caller.pools()));
   }
 
-  private static String idOf(String owner, String key) {
-    String hex = Sha256.hex(owner + "\n" + key);
+  /// A forwarded request keeps its ID, which connects the audit records of both hosts.
+  private static String idOf(Caller caller, String key) {
+    if (caller.origin() != null
+        && key.matches("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}")) {
+      return key;
+    }
+    String hex = Sha256.hex(owner(caller) + "\n" + key);
     return new UUID(
             HexFormat.fromHexDigitsToLong(hex, 0, 16), HexFormat.fromHexDigitsToLong(hex, 16, 32))
         .toString();

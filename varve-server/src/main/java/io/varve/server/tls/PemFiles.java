@@ -12,6 +12,7 @@ import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -27,8 +28,13 @@ final class PemFiles {
   ///
   /// @throws InvalidRequestException if it has none, or a malformed one
   static List<X509Certificate> certificates(Path file) throws IOException {
+    return certificates(Files.readString(file, StandardCharsets.ISO_8859_1), file.toString());
+  }
+
+  /// @param file names the text in messages
+  static List<X509Certificate> certificates(String text, String file) {
     List<X509Certificate> certificates = new ArrayList<>();
-    Matcher block = CERTIFICATE.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
+    Matcher block = CERTIFICATE.matcher(text);
     try {
       CertificateFactory factory = CertificateFactory.getInstance("X.509");
       while (block.find()) {
@@ -45,7 +51,13 @@ final class PemFiles {
     return certificates;
   }
 
-  private static InvalidRequestException invalid(Path file, String reason) {
+  /// One PEM block.
+  static String text(String type, byte[] content) {
+    String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content);
+    return "-----BEGIN " + type + "-----\n" + lines + "\n-----END " + type + "-----\n";
+  }
+
+  private static InvalidRequestException invalid(String file, String reason) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
         file + ": " + reason,

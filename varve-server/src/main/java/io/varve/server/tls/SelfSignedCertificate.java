@@ -3,7 +3,6 @@ package io.varve.server.tls;
 
 import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.math.BigInteger;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
@@ -30,8 +29,6 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
-import org.bouncycastle.util.io.pem.PemObject;
-import org.bouncycastle.util.io.pem.PemWriter;
 
 /// The certificate that the server generates on its first start and keeps, so that clients can pin
 /// it. It is not a CA: trusting it lets its key impersonate no other host.
@@ -52,13 +49,11 @@ public final class SelfSignedCertificate {
     if (!Files.exists(certificate)) {
       AtomicFile.createFolder(folder);
       try {
-        KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-        generator.initialize(new ECGenParameterSpec("secp256r1"));
-        KeyPair pair = generator.generateKeyPair();
+        KeyPair pair = newKeyPair();
         // The key first: after a crash in between, the next start generates both again.
-        AtomicFile.of(key).write(pem("PRIVATE KEY", pair.getPrivate().getEncoded()));
+        AtomicFile.of(key).write(PemFiles.text("PRIVATE KEY", pair.getPrivate().getEncoded()));
         AtomicFile.singleWriter(certificate)
-            .write(pem("CERTIFICATE", sign(pair, names(listening), now)));
+            .write(PemFiles.text("CERTIFICATE", sign(pair, names(listening), now)));
       } catch (GeneralSecurityException | OperatorCreationException e) {
         throw new IOException("cannot generate a certificate: " + e.getMessage(), e);
       }
@@ -109,11 +104,9 @@ public final class SelfSignedCertificate {
         .getEncoded();
   }
 
-  private static String pem(String type, byte[] content) throws IOException {
-    StringWriter text = new StringWriter();
-    try (PemWriter writer = new PemWriter(text)) {
-      writer.writeObject(new PemObject(type, content));
-    }
-    return text.toString();
+  static KeyPair newKeyPair() throws GeneralSecurityException {
+    KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+    generator.initialize(new ECGenParameterSpec("secp256r1"));
+    return generator.generateKeyPair();
   }
 }

@@ -22,6 +22,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
@@ -49,22 +50,16 @@ public record ServerCertificate(
   public static ServerCertificate read(Path certificateFile, Path keyFile) throws IOException {
     List<X509Certificate> chain = PemFiles.certificates(certificateFile);
     X509Certificate leaf = chain.getFirst();
-    PrivateKey key = readKey(keyFile);
+    PrivateKey key =
+        parseKey(Files.readString(keyFile, StandardCharsets.ISO_8859_1), keyFile.toString());
     try {
       if (!matches(key, leaf)) {
         throw invalid(
             keyFile + " is not the key of the first certificate in " + certificateFile,
             "Give the matching key, and put the server's certificate before its issuers.");
       }
-      // JKS, because PKCS #12 runs a slow key derivation. The store never leaves memory.
-      char[] password = {};
-      KeyStore store = KeyStore.getInstance("JKS");
-      store.load(null, null);
-      store.setKeyEntry("server", key, password, chain.toArray(Certificate[]::new));
-      KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
-      keys.init(store, password);
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(keys.getKeyManagers(), new TrustManager[0], null);
+      context.init(keyManagers(chain, key), new TrustManager[0], null);
       return new ServerCertificate(
           certificateFile,
           Fingerprint.of(leaf),
@@ -86,11 +81,23 @@ public record ServerCertificate(
         .collect(Collectors.toUnmodifiableSet());
   }
 
-  private static PrivateKey readKey(Path file) throws IOException {
+  static KeyManager[] keyManagers(List<X509Certificate> chain, PrivateKey key)
+      throws GeneralSecurityException, IOException {
+    // JKS, because PKCS #12 runs a slow key derivation. The store never leaves memory.
+    char[] password = {};
+    KeyStore store = KeyStore.getInstance("JKS");
+    store.load(null, null);
+    store.setKeyEntry("server", key, password, chain.toArray(Certificate[]::new));
+    KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+    keys.init(store, password);
+    return keys.getKeyManagers();
+  }
+
+  /// @param file names the text in messages
+  static PrivateKey parseKey(String text, String file) {
     String cure = "Use an unencrypted PEM key. To decrypt one: openssl pkey -in OLD -out NEW";
     JcaPEMKeyConverter converter =
         new JcaPEMKeyConverter().setAlgorithmMapping(X9ObjectIdentifiers.id_ecPublicKey, "EC");
-    String text = Files.readString(file, StandardCharsets.ISO_8859_1);
     try (PEMParser parser = new PEMParser(new StringReader(text))) {
       for (Object block = parser.readObject(); block != null; block = parser.readObject()) {
         if (block instanceof PrivateKeyInfo key) {

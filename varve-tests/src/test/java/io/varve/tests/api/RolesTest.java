@@ -46,6 +46,8 @@ class RolesTest extends ApiTest {
           removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile
           unregisterDisk openConsole
           takeOverHost showTakeoverPlan
+          accessClusterStore createCluster createJoinToken joinCluster leaveCluster markMember
+          rebuildCluster removeMember
           """);
   private static final Set<String> OPERATOR =
       words(

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.cluster;
+
+import io.varve.api.cluster.ClusterMember;
+import io.varve.api.cluster.ClusterOperations;
+import io.varve.api.cluster.ClusterStatus;
+import io.varve.api.cluster.MemberRole;
+import io.varve.ops.Handlers;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// Converts between the view of a cluster and its form in the API.
+public final class ClusterResults {
+  private ClusterResults() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(
+        ClusterOperations.SHOW,
+        (_, context) ->
+            context
+                .cluster()
+                .map(cluster -> status(cluster, cluster.view()))
+                .orElse(new ClusterStatus(null, false, null, List.of())));
+  }
+
+  public static ClusterStatus status(Cluster cluster, ClusterView view) {
+    List<ClusterMember> members =
+        view.members().stream()
+            .map(each ->
+                new ClusterMember(
+                    each.id(),
+                    each.name(),
+                    each.address(),
+                    each.port(),
+                    each.witness() ? MemberRole.WITNESS : MemberRole.HOST,
+                    each.version(),
+                    each.alive(),
+                    each.bootId(),
+                    each.maintenance(),
+                    view.voters().contains(each.id()),
+                    each.id().equals(cluster.hostId())))
+            .toList();
+    return new ClusterStatus(cluster.id(), view.hasQuorum(), view.noQuorum(), members);
+  }
+
+  public static ClusterView view(ClusterStatus status) {
+    List<Member> members =
+        status.members().stream()
+            .map(each ->
+                new Member(
+                    each.id(),
+                    each.name(),
+                    each.address(),
+                    each.port(),
+                    each.role() == MemberRole.WITNESS,
+                    each.version(),
+                    each.alive(),
+                    each.bootId(),
+                    each.maintenance()))
+            .toList();
+    Set<UUID> voters =
+        status.members().stream()
+            .filter(ClusterMember::voter)
+            .map(ClusterMember::id)
+            .collect(Collectors.toSet());
+    return new ClusterView(members, status.problem(), voters);
+  }
+}

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.cluster;
+
+import static io.varve.server.cluster.ClusterProblems.withQuorum;
+
+import io.varve.api.Client;
+import io.varve.api.Problem;
+import io.varve.ops.Caller;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
+import io.varve.ops.cluster.PeerService;
+import io.varve.ops.cluster.PeerStream;
+import io.varve.server.auth.Authenticator;
+import io.varve.server.etcd.EtcdKeys;
+import io.varve.server.http.HttpExchange;
+import io.varve.server.http.HttpHandler;
+import io.varve.server.http.HttpListener;
+import io.varve.server.http.ListeningSocket;
+import io.varve.server.tls.ServerTrust;
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+
+/// A server's part in its cluster: its lease, its etcd and its listeners.
+final class ClusterNode implements Cluster, Closeable {
+  private static final Duration TICK = Duration.ofSeconds(1);
+  private static final Duration QUICK_TICK = Duration.ofMillis(150);
+
+  private static final Duration AFTER_NO_QUORUM = Duration.ofMillis(300);
+
+  private final NodeContext node;
+  private final Function<Authenticator, HttpHandler> api;
+  private final InstantSource clock;
+  private final ServerTrust trust;
+  private final MemberRegistry registry;
+  private final Heartbeat heartbeat;
+  private final VoterControl voters;
+  private final Map<String, PeerService> services = new ConcurrentHashMap<>();
+  private final Set<TlsStream> dialed = ConcurrentHashMap.newKeySet();
+  private final List<Ticker> tickers = new ArrayList<>();
+
+  private volatile boolean closed;
+
+  // Set by the heartbeat's thread.
+  private volatile @Nullable StreamListener streams;
+  private volatile @Nullable HttpListener requests;
+
+  /// Uses no network yet.
+  ClusterNode(NodeContext node, Function<Authenticator, HttpHandler> api, InstantSource clock)
+      throws IOException {
+    this.node = node;
+    this.api = api;
+    this.clock = clock;
+    this.trust = node.config().credentials().trust();
+    this.registry = new MemberRegistry(node);
+    this.heartbeat = new Heartbeat(node, registry.keys());
+    this.voters = new VoterControl(node, registry);
+  }
+
+  /// Returns at once. Whatever fails, such as an address that is not up yet, is retried.
+  void start() {
+    tickers.add(new Ticker("lease", this::beat, node.log()));
+    tickers.add(new Ticker("members", this::maintain, node.log()));
+  }
+
+  /// A host counts as alive only if the others can send it requests.
+  private Duration beat() throws IOException {
+    try {
+      listen();
+    } catch (IOException e) {
+      throw new IOException("cannot listen on " + config().address() + ": " + e.getMessage(), e);
+    }
+    try {
+      heartbeat.beat();
+      return TICK;
+    } catch (IOException e) {
+      // Otherwise the other thread reports it, and only once.
+      if (recentView().hasQuorum()) {
+        throw e;
+      }
+      return AFTER_NO_QUORUM;
+    }
+  }
+
+  private void listen() throws IOException {
+    SSLContext tls = trust.context();
+    PeerAuthenticator peers = new PeerAuthenticator(registry);
+    if (streams == null) {
+      streams = new StreamListener(config().address().streams(), tls, peers, services, node.log());
+    }
+    if (requests == null) {
+      HttpHandler handler = withAdmissions(api.apply(peers));
+      requests = HttpListener.mutual(ListeningSocket.tcp(config().address().api()), tls, handler);
+    }
+  }
+
+  private HttpHandler withAdmissions(HttpHandler operations) {
+    return new HttpHandler() {
+      @Override
+      public void handle(HttpExchange exchange) throws IOException {
+        if (exchange.path().equals(JoinProtocol.PATH) && !config().witness()) {
+          admissions().serve(exchange);
+        } else {
+          operations.handle(exchange);
+        }
+      }
+
+      @Override
+      public byte[] problem(int status, String detail) {
+        return operations.problem(status, detail);
+      }
+    };
+  }
+
+  private Duration maintain() throws IOException {
+    if (node.etcd().supervise()) {
+      node.log().report("etcd", "started etcd; its log: " + node.etcd().log());
+    }
+    Problem problem = view().noQuorum();
+    if (problem != null) {
+      if (!closed) {
+        node.log().reportOnce("quorum", problem.detail());
+      }
+      return AFTER_NO_QUORUM;
+    }
+    node.log().clear("etcd");
+    if (node.log().clear("quorum")) {
+      node.log().line("the quorum is back");
+    }
+    closeStreamsOfRemovedHosts();
+    return voters.step() ? TICK : QUICK_TICK;
+  }
+
+  private void closeStreamsOfRemovedHosts() throws IOException {
+    Roster roster = registry.roster();
+    StreamListener listener = streams;
+    if (listener != null) {
+      listener.retain(roster);
+    }
+    for (TlsStream stream : dialed) {
+      if (stream.socket().isClosed() || !roster.admits(stream.identity())) {
+        dialed.remove(stream);
+        stream.close();
+      }
+    }
+  }
+
+  NodeConfig config() {
+    return node.config();
+  }
+
+  MemberRegistry registry() {
+    return registry;
+  }
+
+  Heartbeat heartbeat() {
+    return heartbeat;
+  }
+
+  VoterControl voters() {
+    return voters;
+  }
+
+  /// @throws ApiException on a witness
+  Admissions admissions() {
+    return new Admissions(node, registry, store(), clock);
+  }
+
+  @Override
+  public UUID id() {
+    return config().cluster();
+  }
+
+  @Override
+  public UUID hostId() {
+    return config().host();
+  }
+
+  @Override
+  public ClusterView view() {
+    return registry.view();
+  }
+
+  @Override
+  public ClusterView recentView() {
+    return registry.recentView();
+  }
+
+  @Override
+  public ClusterStore store() {
+    return new SealedStore(registry.keys(), new Seal(config().authority()), heartbeat::lease);
+  }
+
+  @Override
+  public void setMaintenance(UUID host, boolean maintenance) {
+    if (view().requireQuorum().find(host).isEmpty()) {
+      throw ClusterView.hostNotFound(host.toString());
+    }
+    EtcdKeys.Transaction change = registry.keys().transaction();
+    String key = Roster.MAINTENANCE + host;
+    withQuorum((maintenance ? change.put(key, "true") : change.delete(key))::commit);
+    view();
+  }
+
+  @Override
+  public Client peer(Member host, Caller caller, String requestId) {
+    return new PeerDialer(trust).client(host, caller, requestId);
+  }
+
+  @Override
+  public PeerStream connect(Member host, String service) throws IOException {
+    TlsStream stream = new PeerDialer(trust).stream(host, service);
+    dialed.add(stream);
+    return stream;
+  }
+
+  @Override
+  public Closeable listen(String service, PeerService handler) {
+    if (services.putIfAbsent(service, handler) != null) {
+      throw new IllegalStateException("two services have the name " + service);
+    }
+    return () -> services.remove(service, handler);
+  }
+
+  /// etcd keeps running.
+  @Override
+  public void close() throws IOException {
+    closed = true;
+    tickers.forEach(Ticker::stop);
+    registry.gateway().close();
+    tickers.forEach(Ticker::join);
+    try (StreamListener _ = streams;
+        HttpListener _ = requests) {
+      for (TlsStream stream : dialed) {
+        stream.close();
+      }
+    }
+  }
+}

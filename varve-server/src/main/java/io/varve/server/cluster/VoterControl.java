@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.cluster;
+
+import io.varve.server.etcd.EtcdMembers;
+import io.varve.server.etcd.EtcdMembers.EtcdMember;
+import java.io.IOException;
+import java.util.List;
+
+/// Carries out this host's part of the [VoterPlan]. Thread-safe.
+final class VoterControl {
+  private final NodeContext node;
+  private final MemberRegistry registry;
+  private final EtcdMembers etcd;
+
+  VoterControl(NodeContext node, MemberRegistry registry) {
+    this.node = node;
+    this.registry = registry;
+    this.etcd = new EtcdMembers(registry.gateway());
+  }
+
+  /// Reads the current state. An existing etcd has no members that are Varve's business.
+  ///
+  /// @throws ApiException `no-quorum`
+  synchronized VoterPlan plan() throws IOException {
+    // In this order: a member whose host is missing from the later read has really been removed.
+    List<EtcdMember> members = isManaged() ? ClusterProblems.withQuorum(etcd::list) : List.of();
+    registry.view().requireQuorum();
+    VoterPlan plan = new VoterPlan(registry.roster(), members);
+    registry.setVoters(plan.voterIds());
+    return plan;
+  }
+
+  boolean isManaged() {
+    return node.config().externalEtcd() == null;
+  }
+
+  /// Takes one step. Returns false if further steps are expected soon, here or on another host.
+  synchronized boolean step() throws IOException {
+    if (!isManaged()) {
+      return true;
+    }
+    VoterPlan plan = plan();
+    HostRecord self = plan.roster().find(node.config().host()).orElse(null);
+    if (self == null) {
+      return true;
+    }
+    if (plan.memberOf(self).isEmpty() && node.etcd().isConfigured()) {
+      node.etcd().retire();
+      node.log().line("this host no longer votes");
+    }
+    switch (plan.next(self, node.etcd().isIntact())) {
+      case VoterPlan.Wait _ -> {
+        return plan.isSettled();
+      }
+      case VoterPlan.Add _ ->
+          node.etcd()
+              .join(node.config().etcdIdentity(), etcd.addLearner(self.address().etcdPeerUrl()));
+      case VoterPlan.Promote(EtcdMember member) -> promote(member, self);
+      case VoterPlan.Remove(EtcdMember member) -> {
+        node.log().line("removing etcd member " + member.peerUrl().getRawAuthority());
+        etcd.remove(member);
+      }
+    }
+    return false;
+  }
+
+  private void promote(EtcdMember member, HostRecord self) throws IOException {
+    // etcd counts a learner of a short log as caught up before it has ever answered.
+    if (!member.name().isEmpty()) {
+      etcd.promote(member);
+      registry.gateway().prefer(self.address().etcdClientUrl());
+      node.log().line("this host now votes");
+    }
+  }
+}
