@@ -89,6 +89,10 @@ open module io.varve.api {
   exports io.varve.api.session to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.api.sharing to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.snapshot to
       io.varve.cli,
       io.varve.ops,

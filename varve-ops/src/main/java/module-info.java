@@ -47,6 +47,8 @@ module io.varve.ops {
       io.varve.server;
   exports io.varve.ops.snapshot to
       io.varve.cli;
+  exports io.varve.ops.sharing to
+      io.varve.server;
   exports io.varve.ops.system to
       io.varve.cli,
       io.varve.server;

@@ -59,7 +59,7 @@ class OwnersTest {
     second = host("h2", CLUSTER);
     first.pools().create(PoolSpec.virtual("main", root));
     first.disks().create("main", "a", DiskSpec.of(1 << 20));
-    SharedPools.of(first).share("main");
+    SharedPools.of(first).share("main", false);
     second.pools().rescan(root);
   }
 
@@ -131,7 +131,7 @@ class OwnersTest {
 
     assertThat(outsider.disks().list("main")).hasSize(1);
     assertThatThrownBy(() -> snapshot(outsider, "s")).hasMessageContaining("not a member");
-    assertThatThrownBy(() -> SharedPools.of(outsider).share("main"))
+    assertThatThrownBy(() -> SharedPools.of(outsider).share("main", false))
         .isInstanceOf(RefusedException.class);
     assertThat(root.resolve("varve-pool.json")).content().contains("\"varve-pool\": 4");
 

@@ -9,6 +9,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.openapi.OpenApiDocument;
+import io.varve.ops.sharing.SharingService;
 import io.varve.server.api.Api;
 import io.varve.server.api.WriterHandlers;
 import io.varve.server.auth.Authenticator;
@@ -96,6 +97,9 @@ final class ApiServer implements Closeable {
     requests.register(dispatcher.handlers());
     TakeoverService.register(varve, dispatcher, options.log());
     membership.register(dispatcher.handlers());
+    dispatcher
+        .membership()
+        .whileMember(cluster -> SharingService.start(cluster, varve, options.log()));
     dispatcher
         .handlers()
         .add(OpenApiOperations.SHOW, (_, _) -> OpenApiDocument.of(dispatcher.operations()));

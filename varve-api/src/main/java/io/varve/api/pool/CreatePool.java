@@ -15,4 +15,8 @@ public record CreatePool(
         String folder,
     @Doc("Virtual by default.") @Nullable PoolKind kind,
     @Doc("Quorum by default.") @Nullable QuorumProfile profile,
-    @Doc("Create layers without subclusters, for QEMU older than 5.2.") boolean noExtendedL2) {}
+    @Doc("Create layers without subclusters, for QEMU older than 5.2.") boolean noExtendedL2,
+    @Doc("Share it with the hosts of the cluster, or add the shared pool in this directory.")
+        boolean shared,
+    @Doc("Accept a file system that is not known to fence a host that has lost its locks.")
+        boolean trustStore) {}

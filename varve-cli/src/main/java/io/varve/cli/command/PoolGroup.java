@@ -54,6 +54,8 @@ import picocli.CommandLine.Parameters;
       PoolMembers.RemoveWitness.class,
       PoolMembers.ChangeProfile.class,
       PoolSettings.class,
+      PoolSharingCommands.Share.class,
+      PoolSharingCommands.Unshare.class,
     },
     footerHeading = "%nExamples:%n",
     footer = {"  varve pool create main /srv/varve", "  varve pool list"})
@@ -68,6 +70,10 @@ final class PoolGroup {
         "",
         "For virtual storage, Varve creates 'layers' and 'varve-pool.json' in DIR. External",
         "storage is not modified. With --server, DIR is a path on the server.",
+        "",
+        "With --shared, DIR must be on a file system that all hosts of the cluster mount, such",
+        "as CephFS. Each host probes it with another one and adds the pool. Repeat the command",
+        "on hosts that mount it at another path; on the others that does no harm.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -105,15 +111,23 @@ final class PoolGroup {
         description = "create layers without subclusters, for QEMU older than 5.2")
     boolean plain;
 
+    @Option(names = "--shared", description = "share the pool with the hosts of this cluster")
+    boolean shared;
+
+    @Option(names = "--trust-store", description = PoolSharingCommands.TRUST_STORE)
+    boolean trustStore;
+
     @Override
     void run(Session session) {
       CreatedPool created =
           session.call(
               PoolOperations.CREATE,
-              new CreatePool(name, session.serverPath(folder), kind, profile, plain));
+              new CreatePool(
+                  name, session.serverPath(folder), kind, profile, plain, shared, trustStore));
       Pool pool = created.pool();
       List<String> lines = new ArrayList<>();
       lines.add("pool %s: %s storage in %s".formatted(name, Enums.word(pool.kind()), pool.path()));
+      lines.addAll(PoolSharingCommands.hosts(created.sharedBy()));
       lines.add("  next: " + next(created));
       if (created.existingImages()) {
         lines.add(

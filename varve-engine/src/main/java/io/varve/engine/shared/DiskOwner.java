@@ -2,6 +2,10 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +44,25 @@ public record DiskOwner(
     if ((state == State.MOVING) != (target != null)) {
       throw new IllegalArgumentException("an owner in state " + state + " with target " + target);
     }
+  }
+
+  /// The one among the owners of a VM's disks that decides where the VM is.
+  public static Optional<DiskOwner> deciding(List<DiskOwner> owners) {
+    return owners.stream()
+        .filter(DiskOwner::isExclusive)
+        .findFirst()
+        .or(() -> owners.stream().findFirst());
+  }
+
+  /// The VM of this disk as another host sees it: with the state that the pool records, unless the
+  /// VM also runs there.
+  public VmView seenFromElsewhere(VmView vm) {
+    if (vm.status() != VmStatus.OFF && vm.status() != VmStatus.UNREACHABLE) {
+      return vm;
+    }
+    VmStatus status = isExclusive() ? VmStatus.RUNNING : VmStatus.OFF;
+    return new VmView(
+        vm.name(), vm.address(), status, null, vm.disks(), vm.snapshots(), null, null);
   }
 
   /// True if no other host may change the disk.

@@ -4,6 +4,8 @@ package io.varve.engine.shared;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import java.util.List;
+import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and changes the owners of disks. Thread-safe; throws [io.varve.engine.VarveException].
@@ -50,4 +52,22 @@ public interface Owners {
 
   /// Deletes the owner rows. An attachment stays, and then decides the owner.
   void release(List<DiskOwner> expected);
+
+  /// Lets this engine and all its views reach the other hosts. Without that, it refuses what it
+  /// would have to ask them.
+  void connect(OtherHosts hosts);
+
+  /// Takes a snapshot here that another host has ordered.
+  OtherHosts.Taken take(OtherHosts.Order order);
+
+  /// How the processes of this host read a layer that should only be read through `above`.
+  OtherHosts.Readers readers(UUID layer, UUID above);
+
+  /// Records in the shared pools which disks this host's VMs have, and whether they run.
+  void recordVms();
+
+  /// A task for a server to repeat. It does what [#recordVms] does, releases the disks that no VM
+  /// here has, and updates this host's VMs after other hosts have changed their chains. Its
+  /// argument is told of each failure.
+  Consumer<Consumer<String>> monitor();
 }

@@ -2,10 +2,12 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.Varve;
+import io.varve.engine.model.PoolSpec;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Marks pools as belonging to a cluster. Only its members may change such a pool. Thread-safe;
 /// throws [io.varve.engine.VarveException].
@@ -28,7 +30,8 @@ public interface SharedPools {
   /// A shared pool in this home's catalog.
   ///
   /// @param path where this host has mounted it
-  record SharedPool(UUID id, String name, Path path, UUID cluster) {}
+  /// @param trusted mounts that are not known to be safe are accepted
+  record SharedPool(UUID id, String name, Path path, UUID cluster, boolean trusted) {}
 
   /// The shared pools of this home, by their last known rows.
   List<SharedPool> list();
@@ -37,7 +40,21 @@ public interface SharedPools {
   ///
   /// @throws io.varve.engine.RefusedException if this home is in no cluster, or the pool is on
   ///   external storage or belongs to another cluster
-  SharedPool share(String pool);
+  SharedPool share(String pool, boolean trust);
+
+  /// The shared pool in a directory, whether or not it is in the catalog; null if there is none.
+  @Nullable SharedPool find(Path folder);
+
+  /// Creates a shared pool. If the directory has this cluster's pool of that name, returns it and
+  /// does not add it to the catalog. Several hosts may call it at once.
+  SharedPool create(PoolSpec spec, boolean trust);
+
+  /// @throws io.varve.engine.RefusedException if this host's mount of the directory is not known to
+  ///   be safe, and is not trusted
+  void requireSafe(Path folder, boolean trust);
+
+  /// Adds the shared pool in a directory to the catalog, without a scan. It may be repeated.
+  void add(Path folder, boolean trust);
 
   /// Takes a pool out of its cluster. Any host may call it, because the cluster may be gone.
   ///

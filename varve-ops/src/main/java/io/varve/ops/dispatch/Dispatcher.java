@@ -12,7 +12,9 @@ import io.varve.ops.Caller;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.audit.AuditLog;
+import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Membership;
+import io.varve.ops.sharing.Router;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -109,7 +111,11 @@ public final class Dispatcher {
                 422, "no-server", operation.id() + " needs a server", "Start one: varve serve"));
       }
       trail.started();
-      R result = handler.handle(request, context);
+      Cluster cluster = context.cluster().orElse(null);
+      R result =
+          cluster == null
+              ? handler.handle(request, context)
+              : new Router(cluster, context, requestId).run(operation, request, handler);
       trail.ended(null);
       return new Response<>(result, context.warnings());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {

@@ -16,6 +16,7 @@ import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
+import io.varve.ops.sharing.SharingHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
 import io.varve.ops.token.TokenHandlers;
@@ -33,6 +34,7 @@ enum Feature {
   DOCTOR,
   POOL,
   SCHEDULE,
+  SHARING,
   SYSTEM,
   JOB,
   EXPORT,
@@ -54,6 +56,7 @@ enum Feature {
       case DOCTOR -> DoctorHandlers.register(handlers);
       case POOL -> PoolHandlers.register(handlers);
       case SCHEDULE -> ScheduleHandlers.register(handlers);
+      case SHARING -> SharingHandlers.register(handlers);
       case SYSTEM -> SystemHandlers.register(handlers);
       case JOB -> JobHandlers.register(handlers);
       case EXPORT -> ExportHandlers.register(handlers);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.pool;
 
+import io.varve.api.ApiException;
 import io.varve.api.pool.CreatePool;
 import io.varve.api.pool.CreatedPool;
 import io.varve.api.pool.ForgetPool;
@@ -12,7 +13,10 @@ import io.varve.api.pool.PoolDetails;
 import io.varve.api.pool.PoolList;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.pool.PoolRequest;
+import io.varve.api.sharing.PoolHost;
 import io.varve.engine.Pools;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpace;
@@ -20,17 +24,21 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.StoreReserve;
+import io.varve.engine.shared.SharedPools;
 import io.varve.ops.Enums;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.sharing.PoolDirectory;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.BiFunction;
 
 /// Registers the handlers of [PoolOperations], and has those that create, show and forget pools.
@@ -76,7 +84,11 @@ public final class PoolHandlers {
         LowSpaceCheck.of(pools.stream().map(PoolView::path)));
   }
 
-  private static CreatedPool create(CreatePool request, OperationContext context) {
+  private static CreatedPool create(CreatePool request, OperationContext context)
+      throws IOException {
+    if (request.trustStore() && !request.shared()) {
+      throw ApiException.usage("`trustStore` applies only to a shared pool", "add `shared`");
+    }
     PoolSpec spec =
         new PoolSpec(
             request.name(),
@@ -88,12 +100,18 @@ public final class PoolHandlers {
                 ? QuorumProfile.QUORUM
                 : Enums.convert(request.profile(), QuorumProfile.class),
             !request.noExtendedL2());
-    PoolView pool = context.varve().pools().create(spec);
+    Pools pools = context.varve().pools();
+    List<PoolHost> hosts =
+        request.shared()
+            ? PoolDirectory.of(context).create(spec, request.trustStore()).hosts()
+            : List.of();
+    PoolView pool = request.shared() ? pools.show(spec.name()) : pools.create(spec);
     context.concerns(pool.name());
     return new CreatedPool(
         PoolResults.of(pool),
         !Files.isDirectory(pool.path()),
-        pool.kind() == PoolKind.VIRTUAL && hasImages(pool.path(), context));
+        pool.kind() == PoolKind.VIRTUAL && hasImages(pool.path(), context),
+        hosts);
   }
 
   private static boolean hasImages(Path folder, OperationContext context) {
@@ -128,6 +146,16 @@ public final class PoolHandlers {
   }
 
   private static ForgottenPool forget(ForgetPool request, OperationContext context) {
+    UUID cluster = context.cluster().map(Cluster::id).orElse(null);
+    if (cluster != null
+        && SharedPools.of(context.varve()).list().stream()
+            .anyMatch(
+                pool -> pool.name().equals(request.pool()) && pool.cluster().equals(cluster))) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "pool '" + request.pool() + "' is shared, so this host would add it again",
+          "Take it out of the cluster first: varve pool unshare " + request.pool());
+    }
     context.varve().pools().forget(request.pool(), request.withDisks());
     return new ForgottenPool(request.pool());
   }

@@ -6,7 +6,9 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.shared.DiskOwner;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +55,17 @@ public final class OwnerRows {
 
   public Optional<DiskOwner> of(Resolver.Found disk) {
     return context.read(tx -> of(tx, disk.site().row().id(), disk.disk().id()));
+  }
+
+  /// The owner of a disk in a shared pool, if it is another host.
+  public Optional<DiskOwner> otherHost(Resolver.Found disk) {
+    return isShared(disk.site())
+        ? of(disk).filter(owner -> !isSelf(owner.host()))
+        : Optional.empty();
+  }
+
+  public boolean isShared(PoolSite site) {
+    return ClusterRow.isShared(context, site);
   }
 
   /// The owners of a pool's disks.
@@ -147,12 +161,11 @@ public final class OwnerRows {
   /// @param target null to claim only
   public List<DiskOwner> claim(
       List<Resolver.Found> disks, @Nullable String vm, @Nullable Host target) {
-    return context
-        .rows()
-        .change(tx ->
-            disks.stream()
-                .map(disk -> claim(tx, disk.site().row().id(), disk.disk().id(), vm, target))
-                .toList());
+    // Not locked in advance, because a server repeats its claims.
+    return context.read(tx ->
+        disks.stream()
+            .map(disk -> claim(tx, disk.site().row().id(), disk.disk().id(), vm, target))
+            .toList());
   }
 
   private DiskOwner claim(
@@ -192,6 +205,31 @@ public final class OwnerRows {
     OwnerRow.ROWS.in(tx, pool).put(row);
     return of(tx, pool, row.disk())
         .orElseThrow(() -> new BusyException(ProblemCode.CONFLICT, "the disk was deleted", ""));
+  }
+
+  /// Records that the VM is off, unless the disk's owner has changed in any way since it was read.
+  public void stop(DiskOwner seen) {
+    ifUnchanged(
+        seen,
+        tx ->
+            put(
+                tx,
+                seen.pool(),
+                new OwnerRow(
+                    seen.disk(), seen.host(), seen.epoch(), State.STOPPED, null, seen.vm())));
+  }
+
+  /// Deletes the row, unless the disk's owner has changed in any way since it was read.
+  public void releaseUnchanged(DiskOwner seen) {
+    ifUnchanged(seen, tx -> OwnerRow.ROWS.in(tx, seen.pool()).delete(seen.disk()));
+  }
+
+  private void ifUnchanged(DiskOwner seen, Consumer<CatalogTx> change) {
+    context.write(tx -> {
+      if (of(tx, seen.pool(), seen.disk()).filter(seen::equals).isPresent()) {
+        change.accept(tx);
+      }
+    });
   }
 
   /// See [Owners#setState].

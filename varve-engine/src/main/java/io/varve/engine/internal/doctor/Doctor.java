@@ -138,7 +138,11 @@ public final class Doctor {
     PoolFile file =
         new PoolFile(site.row().id(), site.row().name(), extended)
             .withCluster(
-                parts.context().read(tx -> ClusterRow.of(tx, site.row().id())).orElse(null))
+                parts
+                    .context()
+                    .read(tx -> ClusterRow.of(tx, site.row().id()))
+                    .map(ClusterRow::cluster)
+                    .orElse(null))
             .withBooks(parts.context().rows().hadLog(site));
     parts
         .context()

@@ -40,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /// Rebuilds what the catalog knows of a pool from the pool's files, alone in the pool. What the
 /// catalog alone knows and the files cannot (counters, parents of compute snapshots) is kept for
@@ -53,18 +54,13 @@ public final class Rescan {
 
   /// The pool in this folder, whether the catalog knows it or not, and under whichever path.
   public RescanReport folder(Path folder) throws IOException {
-    Path real = folder.toRealPath();
-    if (!PoolFile.isIn(real)) {
-      throw noPool(real);
-    }
-    PoolFile file = PoolFile.read(real);
-    Optional<PoolRow> known = parts.context().read(tx -> tx.pool(file.id()));
-    if (known.isPresent() && !known.get().path().equals(real.toString())) {
-      requireMoved(known.get(), real);
-    }
-    PoolSite site = new PoolSite(parts.context().read(tx -> adopt(tx, file, real.toString())));
+    Set<UUID> known =
+        parts.context().read(CatalogTx::pools).stream()
+            .map(PoolRow::id)
+            .collect(Collectors.toSet());
+    PoolSite site = add(folder);
     VarveException refusal = parts.context().rows().hostRefusal(site);
-    if (refusal == null || known.isPresent()) {
+    if (refusal == null || known.contains(site.row().id())) {
       return run(site);
     }
     parts
@@ -80,6 +76,20 @@ public final class Rescan {
                 tx.countSnapshots(pool),
                 tx.layersOfPool(pool).size(),
                 List.of()));
+  }
+
+  /// Adds the pool in this folder to the catalog, or records its new path. Reads no layer.
+  public PoolSite add(Path folder) throws IOException {
+    Path real = folder.toRealPath();
+    if (!PoolFile.isIn(real)) {
+      throw noPool(real);
+    }
+    PoolFile file = PoolFile.read(real);
+    Optional<PoolRow> known = parts.context().read(tx -> tx.pool(file.id()));
+    if (known.isPresent() && !known.get().path().equals(real.toString())) {
+      requireMoved(known.get(), real);
+    }
+    return new PoolSite(parts.context().read(tx -> adopt(tx, file, real.toString())));
   }
 
   /// What an external pool has stands in a catalog alone, and is found by the pool's name.

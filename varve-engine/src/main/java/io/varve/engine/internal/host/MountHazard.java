@@ -3,6 +3,8 @@ package io.varve.engine.internal.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -53,6 +55,16 @@ public record MountHazard(String reason, String fix) {
           "performance/read-ahead", "performance.read-ahead",
           "performance/readdir-ahead", "performance.readdir-ahead",
           "performance/nl-cache", "performance.nl-cache");
+
+  /// Why a shared pool cannot be in a directory of this mount.
+  public RefusedException refusal(Path directory) {
+    return new RefusedException(
+        ProblemCode.NOT_ALLOWED_HERE,
+        "%s is not safe for a shared pool: its mount %s".formatted(directory, reason),
+        fix
+            + " If you know that it stops a host that has lost its locks, add --trust-store to"
+            + " 'pool create --shared' or 'pool share'.");
+  }
 
   /// Examines the mount that contains a directory. Returns null if it is safe or local.
   public static @Nullable MountHazard of(Path directory) throws IOException {

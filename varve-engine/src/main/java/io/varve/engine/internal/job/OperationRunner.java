@@ -3,6 +3,7 @@ package io.varve.engine.internal.job;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -72,6 +73,16 @@ public final class OperationRunner {
 
   /// Runs a verb alone on the disk and on all that share layers with it.
   public <T> T onDisk(DiskAddress address, OnDisk<T> verb) {
+    return onDisk(address, false, verb);
+  }
+
+  /// Like [#onDisk], for an operation that leaves the active layer and its writer alone. In a
+  /// shared pool any host may run it, as on the template of another host's clone.
+  public <T> T onSnapshots(DiskAddress address, OnDisk<T> verb) {
+    return onDisk(address, true, verb);
+  }
+
+  private <T> T onDisk(DiskAddress address, boolean frozenOnly, OnDisk<T> verb) {
     return asOneLook(() -> {
       while (true) {
         Resolver.Found found = resolver.disk(address);
@@ -85,7 +96,9 @@ public final class OperationRunner {
                 family,
                 () -> {
                   try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-                    attached.requireThisHost(found);
+                    if (!frozenOnly || !ClusterRow.isShared(context, site)) {
+                      attached.requireThisHost(found);
+                    }
                     journal.recover(site, family, Set.of(found.disk().id()));
                     return inFamily(family, resolver.again(found.disk().id(), address), verb);
                   }

@@ -109,6 +109,11 @@ public final class PendingRemark {
     return text.isEmpty() ? null : text;
   }
 
+  /// The inverse of [#encode].
+  public static PendingRemark decode(@Nullable String encoded) {
+    return encoded == null ? NONE : new PendingRemark(Args.decode(encoded));
+  }
+
   /// Writes the rows, in the transaction that inserts the snapshot.
   ///
   /// @param encoded from [#encode]

@@ -5,6 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.pool.ChainIndexes;
@@ -12,6 +13,7 @@ import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.LayerReaders;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.Family;
@@ -163,13 +165,16 @@ public final class MergeJob implements JobKind {
   /// A VM that writes to the reader may run for months: meanwhile the layers beneath become one.
   private OpenRun claim(PoolSite site, Run run) throws IOException {
     ChainIndexes maps = new ChainIndexes(context);
+    boolean shared = ClusterRow.isShared(context, site);
+    OpenRun.ForeignReaders foreign =
+        (layer, above) -> LayerReaders.anyBeside(context, site, shared, layer, above);
     try {
-      return OpenRun.claim(site, run, maps);
+      return OpenRun.claim(site, run, maps, foreign);
     } catch (ImageInUseException e) {
       if (run.gone().size() < 2 || run.top().role() != NodeRole.ACTIVE) {
         throw e;
       }
-      return OpenRun.claim(site, run.beneath(), maps);
+      return OpenRun.claim(site, run.beneath(), maps, foreign);
     }
   }
 

@@ -7,6 +7,7 @@ import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.DeletePrecondition;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
@@ -27,6 +28,7 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.FolderFlush;
 import io.varve.image.storage.LockMode;
+import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -155,8 +157,14 @@ public final class ReclaimJob implements JobKind {
     }
   }
 
-  private static void requireKnownReaders(PoolSite site, Family family, LayerRow layer)
+  private void requireKnownReaders(PoolSite site, Family family, LayerRow layer)
       throws IOException {
+    // A reader on this host would hide those on others, whose unflushed indexes are out of reach.
+    if (ClusterRow.isShared(context, site) && OtherReaders.any(site.file(layer))) {
+      throw new JobWaitException(
+          site.file(layer)
+              + " is in use, and a shared pool compacts only layers that no host reads");
+    }
     List<LayerRow> above =
         family.layers().stream().filter(row -> layer.id().equals(row.parent())).toList();
     if (site.isReadBeside(layer, above)) {

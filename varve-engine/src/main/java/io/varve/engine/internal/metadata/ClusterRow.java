@@ -2,30 +2,45 @@
 package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.row.RowType;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The cluster that shares a pool. The pool file has the same ID, from which a rebuilt log gets it.
-public record ClusterRow(UUID cluster) {
+///
+/// @param trusted the administrator accepts mounts that are not known to be safe
+public record ClusterRow(UUID cluster, boolean trusted) {
 
   private static final String KEY = "cluster";
 
   private static final RowType<ClusterRow> ROWS =
-      RowType.of(KEY, _ -> KEY, (row, out) -> out.id(row.cluster()), in -> new ClusterRow(in.id()));
+      RowType.of(
+          KEY,
+          _ -> KEY,
+          (row, out) -> out.id(row.cluster()).flag(row.trusted()),
+          in -> new ClusterRow(in.id(), in.flag()));
 
-  /// The cluster of a pool; empty if it is not shared.
-  public static Optional<UUID> of(CatalogTx tx, UUID pool) {
-    return ROWS.in(tx, pool).get(KEY).map(ClusterRow::cluster);
+  /// Empty if the pool is not shared.
+  public static Optional<ClusterRow> of(CatalogTx tx, UUID pool) {
+    return ROWS.in(tx, pool).get(KEY);
   }
 
+  public static boolean isShared(Context context, PoolSite site) {
+    return site.virtual() && context.read(tx -> of(tx, site.row().id())).isPresent();
+  }
+
+  /// Keeps a pool trusted once it is.
+  ///
   /// @param cluster null if the pool is no longer shared
-  public static void set(CatalogTx tx, UUID pool, @Nullable UUID cluster) {
+  public static void set(CatalogTx tx, UUID pool, @Nullable UUID cluster, boolean trust) {
     if (cluster == null) {
       ROWS.in(tx, pool).delete(KEY);
     } else {
-      ROWS.in(tx, pool).put(new ClusterRow(cluster));
+      boolean trusted = trust || of(tx, pool).filter(ClusterRow::trusted).isPresent();
+      ROWS.in(tx, pool).put(new ClusterRow(cluster, trusted));
     }
   }
 }

@@ -40,11 +40,14 @@ final class HostAdmission {
     if (!site.virtual()) {
       return null;
     }
-    UUID cluster = ClusterRow.of(tables, site.row().id()).orElse(null);
-    if (cluster != null) {
-      return isMemberOf(cluster) ? null : notMember();
-    }
     Probe own = probe();
+    ClusterRow shared = ClusterRow.of(tables, site.row().id()).orElse(null);
+    if (shared != null) {
+      MountHazard hazard = shared.trusted() ? null : own.row.hazard();
+      return !isMemberOf(shared.cluster())
+          ? notMember()
+          : hazard == null ? null : hazard.refusal(site.root());
+    }
     for (HostRow other : hosts(tables)) {
       HostRow unsafe = own.row.hazard() != null ? own.row : other;
       MountHazard hazard = unsafe.hazard();

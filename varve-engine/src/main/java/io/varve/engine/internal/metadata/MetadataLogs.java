@@ -43,7 +43,11 @@ public final class MetadataLogs implements Rows {
     AtomicReference<@Nullable Context> context = new AtomicReference<>();
     PoolMigration migration = new PoolMigration(() -> Objects.requireNonNull(context.get()), steps);
     Context created =
-        new Context(config, locks, new MetadataLogs(new OpenLogs(config, locks, migration), null));
+        new Context(
+            config,
+            locks,
+            new MetadataLogs(new OpenLogs(config, locks, migration), null),
+            new AtomicReference<>());
     context.set(created);
     return created;
   }

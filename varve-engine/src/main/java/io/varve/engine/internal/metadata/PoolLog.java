@@ -352,7 +352,7 @@ final class PoolLog {
     if (current) {
       hosts.record(tables);
       if (site.virtual()) {
-        ClusterRow.set(tables, site.row().id(), PoolFile.read(site.root()).cluster());
+        ClusterRow.set(tables, site.row().id(), PoolFile.read(site.root()).cluster(), false);
       }
     }
     write(fence, tables, current ? LogFormat.CURRENT : LogFormat.LEGACY, number);

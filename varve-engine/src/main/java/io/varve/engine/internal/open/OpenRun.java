@@ -61,18 +61,28 @@ public final class OpenRun implements Closeable {
   private boolean stateRead;
   private boolean alone;
   private ChainIndexes.@Nullable Change change;
+  private ForeignReaders foreign;
+
+  /// Finds programs that read a layer other than through the layer above it.
+  @FunctionalInterface
+  public interface ForeignReaders {
+    boolean any(LayerRow layer, LayerRow above) throws IOException;
+  }
 
   private OpenRun(PoolSite site, Run run) {
     this.site = site;
     this.rows = run.rows();
+    this.foreign = (layer, above) -> site.isReadBeside(layer, List.of(above));
   }
 
   /// Keeps every writer, and every other merge, away from the layers; readers of the disk may come
   /// and go. A reader of a state that goes with the merge is waited for.
   ///
   /// @throws io.varve.image.ImageInUseException if one of them is at work
-  public static OpenRun claim(PoolSite site, Run run, ChainIndexes maps) throws IOException {
+  public static OpenRun claim(PoolSite site, Run run, ChainIndexes maps, ForeignReaders foreign)
+      throws IOException {
     OpenRun open = new OpenRun(site, run);
+    open.foreign = foreign;
     try {
       open.stateRead = isStateRead(site.file(run.top()));
       for (LayerRow row : open.rows) {
@@ -392,7 +402,7 @@ public final class OpenRun implements Closeable {
   /// overlay that no pool has, and would see what goes down.
   private boolean isReadBeside(int lowest) throws IOException {
     for (int i = 1; i <= lowest; i++) {
-      if (site.isReadBeside(rows.get(i), List.of(top()))) {
+      if (foreign.any(rows.get(i), top())) {
         return true;
       }
     }

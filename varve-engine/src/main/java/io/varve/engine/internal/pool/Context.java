@@ -7,18 +7,26 @@ import io.varve.engine.ProgressListener;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.shared.OtherHosts;
 import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// What every part of the engine shares.
 ///
 /// @param rows the metadata of all pools
-public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
+/// @param otherHosts set once the host is known to be in a cluster
+public record Context(
+    EngineConfig config,
+    PoolLocks locks,
+    Rows rows,
+    AtomicReference<@Nullable OtherHosts> otherHosts) {
   /// Runs a transaction. If `work` changes rows that are outdated by then, it starts over.
   public <T> T read(Catalog.Work<T> work) {
     return rows.inTransaction(work);
@@ -38,7 +46,7 @@ public record Context(EngineConfig config, PoolLocks locks, Rows rows) {
   /// @param pools the names of the only pools that it sees; empty for all
   public Context forRequest(ProgressListener progress, Set<String> pools) {
     Rows visible = pools.isEmpty() ? rows : rows.restrictedTo(Set.copyOf(pools)::contains);
-    return new Context(config.withProgress(progress), locks, visible);
+    return new Context(config.withProgress(progress), locks, visible, otherHosts);
   }
 
   /// The pools for a listing that goes on to read their files. Warns about each pool whose file

@@ -26,7 +26,7 @@ public final class ReplicaHolds {
   static void update(EngineComponents parts, DiskAddress disk) {
     parts
         .verbs()
-        .onDisk(
+        .onSnapshots(
             disk,
             found -> {
               List<ReplicationRow> records = records(parts, found);

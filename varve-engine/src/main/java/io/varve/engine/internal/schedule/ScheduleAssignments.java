@@ -5,6 +5,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.attach.AttachmentRows;
+import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.pool.Context;
@@ -18,6 +20,7 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmView;
+import io.varve.engine.shared.DiskOwner;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -26,6 +29,8 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -49,6 +54,7 @@ final class ScheduleAssignments {
   private final List<Problem> problems = new ArrayList<>();
   private final Map<String, Resolver.Found> unassigned = new LinkedHashMap<>();
   private final Set<String> readable = new HashSet<>();
+  private final Set<String> onOtherHosts = new HashSet<>();
 
   /// Null values stand for schedules that cannot be parsed.
   private final Map<ScheduleSubject, @Nullable Schedule> bySubject = new HashMap<>();
@@ -158,7 +164,7 @@ final class ScheduleAssignments {
   private void assignVms(Vms vms) {
     List<VmView> views = new ArrayList<>();
     try {
-      views.addAll(vms.list());
+      vms.list().forEach(vm -> views.add(located(vm)));
     } catch (VarveException e) {
       failed("VMs", e, Set.of());
     }
@@ -177,6 +183,28 @@ final class ScheduleAssignments {
         }
       }
     });
+  }
+
+  /// A VM on another host of the cluster gets its snapshots there.
+  private VmView located(VmView vm) {
+    if (context.otherHosts().get() == null) {
+      return vm;
+    }
+    OwnerRows owners = new OwnerRows(context, new AttachmentRows(context));
+    Optional<DiskOwner> owner =
+        DiskOwner.deciding(
+            ScheduleTarget.disksOf(vm).stream()
+                .map(unassigned::get)
+                .filter(Objects::nonNull)
+                .flatMap(disk -> owners.otherHost(disk).stream())
+                .toList());
+    owner.ifPresent(_ -> onOtherHosts.add(vm.name()));
+    return owner.map(each -> each.seenFromElsewhere(vm)).orElse(vm);
+  }
+
+  /// True if another host of the cluster owns the VM's disks.
+  boolean isOnOtherHost(VmView vm) {
+    return onOtherHosts.contains(vm.name());
   }
 
   private void assignVm(VmView vm) {

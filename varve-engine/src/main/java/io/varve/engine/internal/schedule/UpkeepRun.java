@@ -8,6 +8,7 @@ import io.varve.engine.internal.lifecycle.ClockRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
@@ -47,6 +48,7 @@ final class UpkeepRun {
   private final SnapshotPruner delete;
   private final UpkeepReporter events;
   private final boolean dryRun;
+  private final Set<UUID> leftToOthers = new HashSet<>();
   private final List<PoolLocks.Held> locks = new ArrayList<>();
 
   /// Of the pools that this run has locked, by pool id.
@@ -99,7 +101,8 @@ final class UpkeepRun {
           .filter(site -> needed.contains(site.row().id()))
           .sorted(Comparator.comparing(site -> site.row().id()))
           .forEach(site -> events.attempt(site, "upkeep did not run", () -> open(site)));
-      runIn(own, ofThisHome(withOpenPools(selected)), new Retention(context, services, units));
+      runIn(
+          own, ofThisHome(withOpenPools(selected), units), new Retention(context, services, units));
     } finally {
       for (PoolLocks.Held lock : locks) {
         lock.close();
@@ -113,6 +116,12 @@ final class UpkeepRun {
 
   private void open(PoolSite site) throws IOException {
     if (!dryRun && !lock(site)) {
+      if (ClusterRow.isShared(context, site)) {
+        // The timers of all hosts fire together, and one run serves them all.
+        events.add(Kind.NOTE, site.row().name(), List.of(), "left to the upkeep that is running");
+        leftToOthers.add(site.row().id());
+        return;
+      }
       events.failed(
           site.row().name(),
           "upkeep did not run: another upkeep has held the pool for %d seconds"
@@ -184,7 +193,9 @@ final class UpkeepRun {
     for (ScheduleTarget unit : units) {
       if (unit.disks().stream().allMatch(disk -> clocks.containsKey(disk.site().row().id()))) {
         open.add(unit);
-      } else if (unit.isVm()) {
+      } else if (unit.isVm()
+          && unit.disks().stream()
+              .noneMatch(disk -> leftToOthers.contains(disk.site().row().id()))) {
         events.failed(unit.label(), "skipped: upkeep did not run in one of its pools", "");
       }
     }
@@ -193,12 +204,16 @@ final class UpkeepRun {
 
   /// Leaves the VMs that this home cannot reach to the home that registered them, for as long as
   /// that one keeps up. After that, this run tries and reports what it needs.
-  private List<ScheduleTarget> ofThisHome(List<ScheduleTarget> units) throws IOException {
+  private List<ScheduleTarget> ofThisHome(List<ScheduleTarget> units, ScheduleAssignments all)
+      throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());
     List<ScheduleTarget> own = new ArrayList<>();
     for (ScheduleTarget unit : units) {
       VmView vm = unit.vm();
-      if (vm == null || vms.find(vm.name()).isPresent() || take.isOverdue(unit, now)) {
+      if (vm == null
+          || all.isOnOtherHost(vm)
+          || vms.find(vm.name()).isPresent()
+          || take.isOverdue(unit, now)) {
         own.add(unit);
       } else if (take.isDue(unit, now)) {
         events.add(

@@ -67,7 +67,9 @@ final class ClonesImpl implements Clones {
           ProblemCode.INVALID_REQUEST, "no name for the new disk", "Give at least one.");
     }
     newNames.forEach(name -> Names.check("disk", name));
-    return parts.verbs().onDisk(source, found -> fast(found, source, newNames));
+    return source.snapshot() == null
+        ? parts.verbs().onDisk(source, found -> fast(found, source, newNames))
+        : parts.verbs().onSnapshots(source, found -> fast(found, source, newNames));
   }
 
   private List<CloneOutcome> fast(Resolver.Found found, DiskAddress source, List<String> names)

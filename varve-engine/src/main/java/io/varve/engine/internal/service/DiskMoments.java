@@ -13,13 +13,16 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.shared.OtherHosts;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /// Disks as they are now, for verbs that read them. A disk that a VM writes to is snapshotted
@@ -38,24 +41,40 @@ final class DiskMoments {
     if (source.snapshot() != null || !parts.verbs().opening(source, this::isWritten)) {
       return new Unchanged(source);
     }
+    Resolver.Found disk = parts.resolver().disk(source);
+    OtherHosts.Order order =
+        new OtherHosts.Order(
+            DiskAddress.parseDisk(disk.address()),
+            null,
+            null,
+            null,
+            VmSnapshotSpec.PLAIN,
+            Set.of());
+    Optional<OtherHosts.Taken> atOwner = OwnerSnapshots.atOwner(parts, order);
+    if (atOwner.isPresent()) {
+      return reading(source, disk, atOwner.get().name());
+    }
     return parts
         .verbs()
         .onDisk(
             source,
-            found -> {
-              if (!isWritten(found)) {
-                return new Unchanged(source);
-              }
-              Policy.require(parts.context(), found.site(), Verb.STORAGE_SNAPSHOT);
-              String name = taking.takeToRead(found);
-              SnapshotRow row =
-                  parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).orElseThrow();
-              return new Taken(
-                  source.at(name),
-                  found,
-                  row,
-                  parts.context().locks().reading(found.site(), row.id()));
-            });
+            found ->
+                isWritten(found)
+                    ? reading(source, found, takeTemporary(found))
+                    : new Unchanged(source));
+  }
+
+  /// Returns the snapshot's name. The caller holds the family's lock.
+  String takeTemporary(Resolver.Found found) throws IOException {
+    Policy.require(parts.context(), found.site(), Verb.STORAGE_SNAPSHOT);
+    return taking.takeToRead(found);
+  }
+
+  private DiskMoment reading(DiskAddress source, Resolver.Found found, String name)
+      throws IOException {
+    SnapshotRow row = parts.resolver().storageSnapshot(found.disk(), source.at(name));
+    return new Taken(
+        source.at(name), found, row, parts.context().locks().reading(found.site(), row.id()));
   }
 
   /// An image on external storage cannot be read beside its VM, snapshot or not.
@@ -94,7 +113,7 @@ final class DiskMoments {
         Optional<DiskRow> now = parts.context().read(tx -> tx.disk(disk.disk().id()));
         if (now.isPresent()) {
           DiskAddress named = DiskAddress.disk(disk.site().row().name(), now.get().name());
-          List<UUID> jobs = parts.verbs().onDisk(named, this::delete);
+          List<UUID> jobs = parts.verbs().onSnapshots(named, this::delete);
           // Beneath a VM that is read each night there is one more layer, and not one for each.
           Problems.guard(() -> parts.jobs().runAll(job -> jobs.contains(job.id())));
         }

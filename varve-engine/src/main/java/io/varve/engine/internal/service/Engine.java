@@ -51,6 +51,7 @@ public final class Engine
   private final Schedules schedules;
   private final Copies copies;
   private final DiskHost host;
+  private final Owners owners;
   private final GuestHost guests;
 
   private Engine(EngineComponents parts, boolean isView) {
@@ -70,9 +71,11 @@ public final class Engine
     VmsImpl vmsImpl = new VmsImpl(parts);
     this.vms = vmsImpl;
     this.guests = new GuestHostImpl(parts, vmsImpl);
+    OwnerSnapshots atOwner = new OwnerSnapshots(parts, snapshotsImpl, vmsImpl);
+    this.owners = atOwner.owners();
     EngineServices services =
         new EngineServices(
-            disks, snapshots, clones, diffs, vms, snapshotsImpl::take, vmsImpl::take);
+            disks, snapshots, clones, diffs, vms, atOwner::takeDisk, atOwner::takeVm);
     this.schedules = new SchedulesImpl(context, services);
     this.copies = new CopiesImpl(parts, services, schedules);
     this.host = new DiskHostImpl(parts);
@@ -187,7 +190,7 @@ public final class Engine
 
   @Override
   public Owners owners() {
-    return new OwnersImpl(parts);
+    return owners;
   }
 
   @Override

@@ -5,14 +5,17 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.LayerReaders;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.vm.RecordedDisk;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Host;
+import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.Owners;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// The owners of disks, for the dispatcher, migrations and takeovers.
@@ -20,10 +23,40 @@ final class OwnersImpl implements Owners {
 
   private final EngineComponents parts;
   private final OwnerRows rows;
+  private final OwnerSnapshots snapshots;
 
-  OwnersImpl(EngineComponents parts) {
+  OwnersImpl(EngineComponents parts, OwnerSnapshots snapshots) {
+    this.snapshots = snapshots;
     this.parts = parts;
     this.rows = new OwnerRows(parts.context(), parts.runners().writers().rows());
+  }
+
+  @Override
+  public void connect(OtherHosts hosts) {
+    parts.context().otherHosts().set(hosts);
+  }
+
+  @Override
+  public OtherHosts.Taken take(OtherHosts.Order order) {
+    return snapshots.takeHere(order);
+  }
+
+  @Override
+  public OtherHosts.Readers readers(UUID layer, UUID above) {
+    return Problems.guard(() -> LayerReaders.scan(layer, above, true));
+  }
+
+  @Override
+  public void recordVms() {
+    Problems.guard(() -> {
+      new OwnerMonitor(parts, rows).recordVms();
+      return true;
+    });
+  }
+
+  @Override
+  public Consumer<Consumer<String>> monitor() {
+    return new OwnerMonitor(parts, rows);
   }
 
   @Override

@@ -124,7 +124,7 @@ final class PoolsImpl implements Pools {
     }
   }
 
-  private static void makeFolder(Path path) throws IOException {
+  static void makeFolder(Path path) throws IOException {
     if (Files.exists(path) && !Files.isDirectory(path)) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,

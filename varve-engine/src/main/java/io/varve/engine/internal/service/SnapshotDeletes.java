@@ -71,7 +71,7 @@ final class SnapshotDeletes {
     if (grace != null) {
       Graces.requirePossible(grace);
     }
-    return parts.verbs().onDisk(disk, found -> delete(found, snapshots, grace));
+    return parts.verbs().onSnapshots(disk, found -> delete(found, snapshots, grace));
   }
 
   void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {

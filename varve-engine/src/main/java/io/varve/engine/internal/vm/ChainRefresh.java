@@ -56,6 +56,12 @@ public final class ChainRefresh {
     }
   }
 
+  /// Like [#merged], for one disk after a job that ran on another host.
+  public void mergedElsewhere(PoolSite site, DiskRow disk) throws IOException {
+    definitions.dropBackingFiles(site, disk.family());
+    refresh(site, disk);
+  }
+
   private void refresh(PoolSite site, DiskRow disk) throws IOException {
     LayerRow active = context.read(tx -> tx.layer(disk.activeLayer())).orElse(null);
     if (active == null) {

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /// Keeps VMs that are not running able to start. Their stored definitions and managed saves name
 /// the active layer of each disk and no backing file, and a disk does not change under saved
@@ -130,6 +131,17 @@ public final class Definitions {
         moved.add(disk);
       }
     }
+    followAll(moved);
+  }
+
+  /// Points the VMs at a disk's active layer, which another host may have replaced.
+  ///
+  /// @param before the disk as it was last seen, if it was
+  public void catchUp(Resolver.Found disk, Resolver.@Nullable Found before) throws IOException {
+    followAll(List.of(before == null ? disk : before));
+  }
+
+  private void followAll(List<Resolver.Found> moved) throws IOException {
     List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : runners.registry().all();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
@@ -172,7 +184,7 @@ public final class Definitions {
                 && !named.id().equals(active.id())
                 && device.writable()
                 && vm.managedSave() == null;
-        if (wasActive || missed) {
+        if ((wasActive && !previous.equals(active.id())) || missed) {
           layers.add(new NewLayer(device, disk.site().file(active), active.id()));
         }
       }

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.sharing;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+
+/// The operations on shared pools.
+public final class SharingOperations {
+  private static final String SHARING = "/pools/{pool}/sharing";
+
+  public static final Operation<SharePool, PoolSharing> SHARE =
+      Operation.put("sharePool", SHARING, SharePool.class)
+          .requires(Permission.ADMINISTER, "Shares a pool with the hosts of the cluster")
+          .returns(PoolSharing.class);
+
+  public static final Operation<UnsharePool, UnsharedPool> UNSHARE =
+      Operation.delete("unsharePool", SHARING, UnsharePool.class)
+          .requires(Permission.ADMINISTER, "Takes a pool out of its cluster")
+          .returns(UnsharedPool.class);
+
+  public static final Operation<JoinPool, PoolHost> JOIN =
+      Operation.post("joinSharedPool", "/peer/pools", JoinPool.class)
+          .requires(Permission.ADMINISTER, "Adds a pool of the cluster to this host")
+          .internal()
+          .returns(PoolHost.class);
+
+  public static final Operation<ProbeStore, ProbeFindings> PROBE =
+      Operation.post("probeSharedStore", "/peer/probes", ProbeStore.class)
+          .requires(Permission.ADMINISTER, "Runs a step of another host's file system probe")
+          .internal()
+          .returns(ProbeFindings.class);
+
+  public static final Operation<SnapshotAtOwner, SnapshotOfOwner> SNAPSHOT =
+      Operation.post("snapshotAtOwner", "/peer/snapshots", SnapshotAtOwner.class)
+          .requires(Permission.ADMINISTER, "Takes a snapshot that another host needs")
+          .internal()
+          .returns(SnapshotOfOwner.class);
+
+  public static final Operation<FindReaders, FoundReaders> READERS =
+      Operation.post("findLayerReaders", "/peer/readers", FindReaders.class)
+          .requires(Permission.ADMINISTER, "Reports how this host's processes read a layer")
+          .internal()
+          .returns(FoundReaders.class);
+
+  private SharingOperations() {}
+}

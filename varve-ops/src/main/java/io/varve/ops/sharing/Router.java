@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.sharing;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.api.ApiException;
+import io.varve.api.Client;
+import io.varve.api.Observer;
+import io.varve.api.Operation;
+import io.varve.api.Problem;
+import io.varve.engine.VarveException;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Owners;
+import io.varve.ops.Handler;
+import io.varve.ops.OperationContext;
+import io.varve.ops.cluster.Cluster;
+import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
+import io.varve.ops.json.RecordFields;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/// Runs one request on a host of a cluster: refuses changes to shared pools without a quorum, and
+/// forwards requests to the owner of their disks.
+///
+/// Routing only finds the host. Safety comes from the engine, which checks the owner again under
+/// the family's lock.
+public final class Router {
+
+  /// The features whose operations use pools. The others, such as migration and takeover, find
+  /// their hosts themselves and must work while a pool hangs.
+  private static final Set<String> ROUTED =
+      Set.of(
+          "clone",
+          "copy",
+          "data",
+          "disk",
+          "doctor",
+          "export",
+          "files",
+          "job",
+          "pool",
+          "schedule",
+          "snapshot",
+          "vm");
+
+  /// These change only this home, or check the quorum for each pool themselves.
+  private static final Set<String> LOCAL =
+      Set.of("createPool", "forgetPool", "rescanFolder", "detachWord", "keepUp");
+
+  /// These need a permission to change, but only read or work on a snapshot.
+  private static final Set<String> READING =
+      Set.of("checkDisk", "copyFiles", "exportDisk", "exportSnapshot");
+
+  private static final String WRONG_OWNER = "wrong-owner";
+
+  private final Cluster cluster;
+  private final OperationContext context;
+  private final String requestId;
+
+  public Router(Cluster cluster, OperationContext context, String requestId) {
+    this.cluster = cluster;
+    this.context = context;
+    this.requestId = requestId;
+  }
+
+  /// Runs the request here with `handler`, or on the owner.
+  public <Q extends Record, R> R run(Operation<Q, R> operation, Q request, Handler<Q, R> handler)
+      throws IOException {
+    if (operation.internal() || !ROUTED.contains(operation.feature())) {
+      return handler.handle(request, context);
+    }
+    Owners.of(context.varve()).connect(new PeerCalls(cluster));
+    if (LOCAL.contains(operation.id()) || !(changes(operation, request) || asksVm(request))) {
+      return handler.handle(request, context);
+    }
+    try {
+      return route(operation, request, handler, requestId);
+    } catch (ApiException e) {
+      if (!e.is(WRONG_OWNER) || context.caller().origin() != null) {
+        throw e;
+      }
+      // That host has done nothing, and keeps its refusal under the first id.
+      String second = UUID.nameUUIDFromBytes(requestId.getBytes(UTF_8)).toString();
+      return route(operation, request, handler, second);
+    }
+  }
+
+  private static boolean changes(Operation<?, ?> operation, Record request) {
+    return operation.audited()
+        && !operation.method().equals("GET")
+        && !READING.contains(operation.id())
+        && !"dryRun".equals(operation.flag())
+        && !Boolean.TRUE.equals(RecordFields.value(request, "dryRun"))
+        && !Boolean.FALSE.equals(RecordFields.value(request, "fix"));
+  }
+
+  private static boolean asksVm(Record request) {
+    return RecordFields.value(request, "vm") instanceof String;
+  }
+
+  private <Q extends Record, R> R route(
+      Operation<Q, R> operation, Q request, Handler<Q, R> handler, String id) throws IOException {
+    RequestScope scope = RequestScope.of(context.varve(), operation, request);
+    DiskOwner owner =
+        scope.owner().filter(each -> !each.host().id().equals(cluster.hostId())).orElse(null);
+    boolean forwarded = context.caller().origin() != null;
+    if (!changes(operation, request)) {
+      // Without its host, a VM is shown as the pool records it.
+      Optional<Member> host =
+          owner == null || forwarded || operation.isStream()
+              ? Optional.empty()
+              : cluster.recentView().find(owner.host().id()).filter(Member::alive);
+      return owner != null && host.isPresent()
+          ? forward(operation, request, owner, host.get(), id)
+          : handler.handle(request, context);
+    }
+    if (!scope.pools().isEmpty()) {
+      ClusterView view = cluster.view().requireQuorum();
+      scope.pools().forEach(pool -> PoolDirectory.recordMembers(context.varve(), pool.id(), view));
+      if (owner != null && !isForcedDetach(operation, request)) {
+        if (forwarded && owner.isExclusive()) {
+          throw wrongOwner(owner);
+        }
+        Optional<Member> host = forwarded ? Optional.empty() : OwnerHosts.reachable(view, owner);
+        if (host.isPresent()) {
+          return forward(operation, request, owner, host.get(), id);
+        }
+      }
+    }
+    R result = handler.handle(request, context);
+    if (operation.feature().equals("vm")) {
+      recordVms();
+    }
+    return result;
+  }
+
+  private static boolean isForcedDetach(Operation<?, ?> operation, Record request) {
+    return operation.feature().equals("export")
+        && Boolean.TRUE.equals(RecordFields.value(request, "force"));
+  }
+
+  /// The server would notice a new VM within seconds, but the next command may come sooner.
+  private void recordVms() {
+    try {
+      Owners.of(context.varve()).recordVms();
+    } catch (VarveException e) {
+      context.warn("other hosts do not know yet where this host's VMs run: " + e.reason());
+    }
+  }
+
+  private static ApiException wrongOwner(DiskOwner owner) {
+    return new ApiException(
+        Problem.of(
+            409,
+            WRONG_OWNER,
+            "disk '%s' has just moved to host '%s'".formatted(owner.address(), owner.host().name()),
+            "Try again."));
+  }
+
+  private <Q extends Record, R> R forward(
+      Operation<Q, R> operation, Q request, DiskOwner owner, Member host, String id) {
+    Client client = cluster.peer(host, context.caller(), id);
+    Observer relay =
+        new Observer() {
+          @Override
+          public void progress(String phase, long doneBytes, long totalBytes) {
+            context.progress(phase, doneBytes, totalBytes);
+          }
+
+          @Override
+          public void warning(String message) {
+            context.warn(message);
+          }
+        };
+    ApiException lost;
+    try {
+      return client.call(operation, request, relay).result();
+    } catch (ApiException e) {
+      if (!e.is("no-response")) {
+        throw e.is("host-unreachable") ? OwnerHosts.unreachable(owner, e) : e;
+      }
+      lost = e;
+    }
+    // Only to the same host, which knows the id and does not run the request twice.
+    try {
+      if (cluster.view().find(host.id()).filter(Member::alive).isEmpty()) {
+        throw lost;
+      }
+      return client.call(operation, request, relay).result();
+    } catch (ApiException e) {
+      throw e.is("host-unreachable") ? lost : e;
+    }
+  }
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.sharing;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.sharing.FindReaders;
+import io.varve.api.sharing.FoundReaders;
+import io.varve.api.sharing.ProbeFindings;
+import io.varve.api.sharing.ProbeStore;
+import io.varve.api.sharing.SharingOperations;
+import io.varve.api.sharing.SnapshotAtOwner;
+import io.varve.api.sharing.SnapshotOfOwner;
+import io.varve.api.sharing.UnsharePool;
+import io.varve.api.sharing.UnsharedPool;
+import io.varve.api.vm.Consistency;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.shared.OtherHosts;
+import io.varve.engine.shared.OtherHosts.Readers;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.StoreContract;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// The handlers of [SharingOperations].
+public final class SharingHandlers {
+  private SharingHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(
+        SharingOperations.SHARE,
+        (request, context) ->
+            PoolDirectory.of(context).share(request.pool(), request.trustStore()));
+    handlers.add(SharingOperations.UNSHARE, SharingHandlers::unshare);
+    handlers.add(
+        SharingOperations.JOIN,
+        (request, context) -> PoolDirectory.of(context).joinListed(id(request.id())));
+    handlers.add(SharingOperations.PROBE, SharingHandlers::probe);
+    handlers.add(SharingOperations.SNAPSHOT, SharingHandlers::snapshot);
+    handlers.add(SharingOperations.READERS, SharingHandlers::readers);
+  }
+
+  private static UUID id(String text) {
+    try {
+      return UUID.fromString(text);
+    } catch (IllegalArgumentException _) {
+      throw ApiException.usage("'" + text + "' is not an id", null);
+    }
+  }
+
+  private static UnsharedPool unshare(UnsharePool request, OperationContext context) {
+    SharedPools pools = SharedPools.of(context.varve());
+    Optional<SharedPools.SharedPool> own =
+        pools.list().stream()
+            .filter(pool -> pool.name().equals(request.pool()))
+            .filter(
+                pool -> context.cluster().filter(c -> c.id().equals(pool.cluster())).isPresent())
+            .findFirst();
+    own.ifPresent(_ -> context.cluster().orElseThrow().view().requireQuorum());
+    pools.unshare(request.pool());
+    own.ifPresent(pool -> PoolDirectory.of(context).withdraw(pool.id()));
+    return new UnsharedPool(request.pool());
+  }
+
+  private static ProbeFindings probe(ProbeStore request, OperationContext context)
+      throws IOException {
+    UUID id = id(request.id());
+    Path pool =
+        SharedPools.of(context.varve()).list().stream()
+            .filter(each -> each.id().equals(id))
+            .findFirst()
+            .orElseThrow(() ->
+                new ApiException(Problem.of(404, "pool-not-found", "there is no pool " + id, null)))
+            .path();
+    StoreContract.Step step =
+        request.change() ? StoreContract.Step.CHANGE : StoreContract.Step.OBSERVE;
+    return new ProbeFindings(StoreContract.step(pool, id(request.probe()), step));
+  }
+
+  private static SnapshotOfOwner snapshot(SnapshotAtOwner request, OperationContext context) {
+    Long freeze = request.freezeMillis();
+    OtherHosts.Taken taken =
+        Owners.of(context.varve())
+            .take(
+                new OtherHosts.Order(
+                    DiskAddress.parseDisk(request.disk()),
+                    request.vm(),
+                    request.name(),
+                    request.remark(),
+                    new VmSnapshotSpec(
+                        request.quiesce(),
+                        false,
+                        freeze == null ? null : Duration.ofMillis(freeze)),
+                    request.excluded().stream()
+                        .map(DiskAddress::parse)
+                        .collect(Collectors.toSet())));
+    return new SnapshotOfOwner(
+        taken.name(),
+        taken.disks().stream().map(DiskAddress::toString).toList(),
+        taken.left(),
+        Enums.convert(taken.reached(), Consistency.class),
+        taken.troubles());
+  }
+
+  private static FoundReaders readers(FindReaders request, OperationContext context) {
+    Readers readers = Owners.of(context.varve()).readers(id(request.layer()), id(request.above()));
+    return new FoundReaders(readers == Readers.KNOWN, readers == Readers.FOREIGN);
+  }
+}
