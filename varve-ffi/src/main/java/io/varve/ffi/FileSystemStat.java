@@ -33,6 +33,8 @@ public record FileSystemStat(
   public static final long XFS = 0x58465342L;
   public static final long BTRFS = 0x9123683eL;
   public static final long TMPFS = 0x01021994L;
+  public static final long CEPH = 0x00c36400L;
+  public static final long FUSE = 0x65735546L;
 
   private static final long READ_ONLY = 1;
 

@@ -19,4 +19,7 @@ public record DiskDetails(
     @Doc("Present in a single disk.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @JsonSetter(nulls = Nulls.SET)
-        @Nullable List<DiskAttachment> attachments) {}
+        @Nullable List<DiskAttachment> attachments,
+    @Doc("Present while a host of the cluster has it in use.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Owner owner) {}

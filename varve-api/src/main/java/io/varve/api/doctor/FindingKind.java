@@ -56,5 +56,6 @@ public enum FindingKind {
   /// A disk lacks writes until `varve serve` has replayed them.
   AWAITS_SERVER,
   /// A VM's definition names a frozen or missing layer, or cannot be read.
+  CLUSTER,
   VM_DEFINITION
 }

@@ -3,6 +3,7 @@ package io.varve.api.sharing;
 
 import io.varve.api.Operation;
 import io.varve.api.Permission;
+import java.util.List;
 
 /// The operations on shared pools.
 public final class SharingOperations {
@@ -17,6 +18,12 @@ public final class SharingOperations {
       Operation.delete("unsharePool", SHARING, UnsharePool.class)
           .requires(Permission.ADMINISTER, "Takes a pool out of its cluster")
           .returns(UnsharedPool.class);
+
+  public static final Operation<ListOwners, List<OwnedDisk>> OWNERS =
+      Operation.get("listOwners", "/owners", ListOwners.class)
+          .requires(
+              Permission.VIEW, "Lists the disks of shared pools that are in use, with their hosts")
+          .returnsList(OwnedDisk.class);
 
   public static final Operation<JoinPool, PoolHost> JOIN =
       Operation.post("joinSharedPool", "/peer/pools", JoinPool.class)

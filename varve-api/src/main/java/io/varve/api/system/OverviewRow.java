@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.system;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import io.varve.api.vm.VmStatus;
 import java.util.List;
@@ -24,4 +25,7 @@ public record OverviewRow(
             "Data in its layers that only snapshots hold; null if it is unknown or was not "
                 + "requested.")
         @Nullable Long snapshotBytes,
-    @Doc("Why it, or one of its disks, cannot be used now.") @Nullable String problem) {}
+    @Doc("Why it, or one of its disks, cannot be used now.") @Nullable String problem,
+    @Doc("The host of the cluster that it is on; present if one owns its disks.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable String host) {}

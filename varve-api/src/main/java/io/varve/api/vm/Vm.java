@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -15,4 +16,12 @@ public record Vm(
     @Doc("Its snapshots, oldest first.") List<VmSnapshot> snapshots,
     @Doc("Disks that its snapshots and reverts leave out.") List<ExcludedDisk> excluded,
     @Doc("Why it is unreachable, or which operation on it is unfinished.") @Nullable String problem,
-    @Doc("The fix for that problem.") @Nullable String cure) {}
+    @Doc("The fix for that problem.") @Nullable String cure,
+    @Doc("The host of the cluster that it is on; present if it has a disk in a shared pool.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable String host) {
+
+  public Vm withHost(@Nullable String other) {
+    return new Vm(name, address, status, program, disks, snapshots, excluded, problem, cure, other);
+  }
+}

@@ -215,7 +215,12 @@ final class DiskGroup {
       // A plain name without a match is that of an empty pool; any other is refused.
       session.answer(
           list,
-          table,
+          table.withColumn(
+              "OWNER",
+              list.disks().stream()
+                  .map(
+                      each -> each.owner() == null ? null : PoolSharingCommands.owner(each.owner()))
+                  .toList()),
           pool == null
               ? none("POOL")
               : Glob.isOne(pool) ? "nothing matches '" + pool + "'" : none(pool));
@@ -266,6 +271,9 @@ final class DiskGroup {
       }
       facts.row("active layer", SpaceText.line(session, disk.space()));
       SpaceText.facts(session, facts, details.account());
+      if (details.owner() != null) {
+        facts.row("owner", PoolSharingCommands.owner(details.owner()));
+      }
       if (details.attachments() != null) {
         details.attachments().forEach(each -> facts.row("attachment", describe(each)));
       }

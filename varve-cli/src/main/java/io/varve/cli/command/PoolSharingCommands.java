@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.disk.Owner;
 import io.varve.api.sharing.PoolHost;
 import io.varve.api.sharing.PoolSharing;
 import io.varve.api.sharing.SharePool;
@@ -19,6 +20,17 @@ final class PoolSharingCommands {
       "accept a file system that is not known to stop a host that has lost its locks";
 
   private PoolSharingCommands() {}
+
+  /// The host's name, and its state unless that is the usual one.
+  static String owner(Owner owner) {
+    String state =
+        switch (owner.state()) {
+          case OPEN -> "";
+          case MOVING -> " (moving to " + owner.target() + ")";
+          case RECOVERING -> " (recovering)";
+        };
+    return owner.host() + (owner.alive() ? state : " (unreachable)");
+  }
 
   /// One line for each host.
   static List<String> hosts(List<PoolHost> hosts) {

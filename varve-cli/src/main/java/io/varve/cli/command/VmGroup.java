@@ -143,14 +143,14 @@ final class VmGroup {
         table.row(
             vm.name(),
             Enums.word(vm.status()),
-            vm.address(),
+            vm.address().isEmpty() && vm.host() != null ? "-" : vm.address(),
             vm.disks().size(),
             vm.snapshots().size(),
             program(vm));
       }
       session.answer(
           list,
-          table,
+          table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
           name == null
               ? "no VMs yet: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN"
               : "nothing matches '" + name + "'");

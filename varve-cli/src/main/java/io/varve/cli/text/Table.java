@@ -5,6 +5,9 @@ import io.varve.image.words.TerminalText;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Columns of text. For people: a heading, two spaces between columns, numbers to the right. For
 /// scripts (`-H`): no heading, one tab between columns, as ZFS does.
@@ -48,6 +51,25 @@ public final class Table {
     }
     rows.add(row);
     return this;
+  }
+
+  /// A copy with one more column, unless all its cells are null.
+  ///
+  /// @param cells one for each row
+  public Table withColumn(String title, List<? extends @Nullable String> cells) {
+    if (cells.stream().allMatch(Objects::isNull)) {
+      return this;
+    }
+    Table wider =
+        new Table(
+            Stream.concat(columns.stream(), Stream.of(Column.left(title))).toArray(Column[]::new));
+    wider.spare.addAll(spare);
+    for (int i = 0; i < rows.size(); i++) {
+      List<String> row = new ArrayList<>(rows.get(i));
+      row.add(TerminalText.escape(Objects.requireNonNullElse(cells.get(i), "-")));
+      wider.rows.add(row);
+    }
+    return wider;
   }
 
   public boolean isEmpty() {

@@ -101,6 +101,7 @@ class VmTextTest {
             List.of(),
             List.of(),
             null,
+            null,
             null);
     assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
@@ -129,6 +130,7 @@ class VmTextTest {
             List.of(
                 state("one", null, true), state("two", "one", false), state("three", "two", false)),
             List.of(),
+            null,
             null,
             null);
     assertThat(VmText.tree(vm, false).stream().map(line -> line.marks() + line.node().name()))
@@ -163,7 +165,8 @@ class VmTextTest {
             List.of(),
             List.of(),
             "no VM listens there",
-            "Start it.");
+            "Start it.",
+            null);
     assertThat(VmText.lines(vm))
         .containsExactly(
             "vm web: unreachable",

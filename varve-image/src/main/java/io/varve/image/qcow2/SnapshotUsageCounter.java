@@ -51,7 +51,7 @@ final class SnapshotUsageCounter {
     return layer.writable() ? layer.parts().refcounts() : onDisk(layer.storage(), header);
   }
 
-  private static Refcounts onDisk(Storage storage, Header header) throws IOException {
+  static Refcounts onDisk(Storage storage, Header header) throws IOException {
     EntryTable table = Qcow2Opener.refcountTable(storage, header);
     MetadataCache cache = new MetadataCache(storage, header.clusterSize(), CACHE);
     return new Refcounts(

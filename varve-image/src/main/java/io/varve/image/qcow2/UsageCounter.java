@@ -36,7 +36,7 @@ final class UsageCounter {
     for (SnapshotEntry entry : snapshots.entries()) {
       index += roundUp(geometry, (entry.l1Size() & 0xffff_ffffL) * Long.BYTES);
     }
-    return new LayerUsage(data, index, storage.size(), storage.allocatedBytes());
+    return new LayerUsage(data, index, storage.size(), Qcow2Space.allocatedBytes(storage));
   }
 
   /// Goes from extent to extent, because a lookup costs as much as the stretch that it finds.

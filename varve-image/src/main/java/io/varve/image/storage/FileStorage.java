@@ -460,6 +460,11 @@ public final class FileStorage implements Storage {
   }
 
   @Override
+  public boolean hidesHoles() {
+    return target.hidesHoles();
+  }
+
+  @Override
   public @Nullable DataRange nextData(long position) throws IOException {
     Ranges.require(position, 0);
     if (!target.capabilities().sparse()) {

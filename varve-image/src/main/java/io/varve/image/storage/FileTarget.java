@@ -20,8 +20,14 @@ import java.util.Set;
 ///   zeroes partial blocks itself
 /// @param capabilities as the storage reports them
 /// @param ext4 a file of that file system, or of its forerunners
+/// @param hidesHoles on CephFS, or on FUSE, which may be its client
 record FileTarget(
-    FileStat stat, long fixedSize, int blockSize, StorageCapabilities capabilities, boolean ext4) {
+    FileStat stat,
+    long fixedSize,
+    int blockSize,
+    StorageCapabilities capabilities,
+    boolean ext4,
+    boolean hidesHoles) {
   /// So far behind the end that nobody's growth gets there while the probe runs.
   private static final long PROBE_DISTANCE = 1L << 30;
 
@@ -40,6 +46,7 @@ record FileTarget(
           fd.blockDeviceSize(),
           fd.logicalBlockSize(),
           new StorageCapabilities(writable && devicePunches(stat), false, true, false),
+          false,
           false);
     }
     long system = fileSystem(fd);
@@ -53,7 +60,8 @@ record FileTarget(
             writable && !NEVER_SHARE.contains(system) && fileShares(fd),
             false,
             tellsHoles),
-        system == FileSystemStat.EXT);
+        system == FileSystemStat.EXT,
+        system == FileSystemStat.CEPH || system == FileSystemStat.FUSE);
   }
 
   /// The number of its kind; 0 where nobody answers, as on some FUSE file systems.

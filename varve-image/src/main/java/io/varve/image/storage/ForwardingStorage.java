@@ -78,6 +78,11 @@ public class ForwardingStorage implements Storage {
   }
 
   @Override
+  public boolean hidesHoles() {
+    return inner.hidesHoles();
+  }
+
+  @Override
   public @Nullable DataRange nextData(long position) throws IOException {
     return inner.nextData(position);
   }

@@ -78,6 +78,12 @@ public interface Storage extends Closeable {
   /// Bytes that the store spends on this storage now (`st_blocks * 512`).
   long allocatedBytes() throws IOException;
 
+  /// True if [#allocatedBytes] may count holes as well, as on CephFS, which reports a file's
+  /// length.
+  default boolean hidesHoles() {
+    return false;
+  }
+
   /// The first stretch of data (not a hole) at or after `position`, or null where none follows. A
   /// store that cannot tell answers with everything up to its end.
   @org.jspecify.annotations.Nullable

@@ -11,6 +11,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -31,7 +32,10 @@ public final class FollowedReplication {
       throws IOException {
     Copies copies = context.varve().copies();
     List<Copies.Followed> due =
-        copies.followed().stream().filter(each -> pool == null || isIn(each, pool)).toList();
+        copies.followed().stream()
+            .filter(each -> pool == null || isIn(each, pool))
+            .filter(each -> SharedUpkeep.replicates(context, each))
+            .toList();
     // The other steps of upkeep report a pool that cannot be read.
     for (CopyView copy : copies.list((_, _) -> {})) {
       if (copy.followedElsewhere() && (pool == null || pool.equals(Addresses.pool(copy.disk())))) {

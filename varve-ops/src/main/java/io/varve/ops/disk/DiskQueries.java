@@ -24,6 +24,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.sharing.OwnerHosts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,10 +46,16 @@ public final class DiskQueries {
     if (!request.noSpace()) {
       page.items().stream().map(DiskView::pool).distinct().forEach(accounts::addDisks);
     }
+    OwnerHosts owners = OwnerHosts.of(context);
     List<DiskDetails> disks =
         page.items().stream()
             .map(disk ->
-                new DiskDetails(DiskResults.disk(disk), accounts.get(disk.address()), null, null))
+                new DiskDetails(
+                    DiskResults.disk(disk),
+                    accounts.get(disk.address()),
+                    null,
+                    null,
+                    owners.ofDisk(disk.address())))
             .toList();
     Stream<Path> folders =
         page.items().stream()
@@ -96,7 +103,8 @@ public final class DiskQueries {
         DiskResults.disk(disk),
         Accounts.of(context, DiskResults.address(disk)),
         ChainDepth.aboveLimit(context.varve(), disk),
-        attachments(Attachments.of(context.varve()), DiskResults.address(disk)));
+        attachments(Attachments.of(context.varve()), DiskResults.address(disk)),
+        OwnerHosts.of(context).ofDisk(disk.address()));
   }
 
   private static List<DiskAttachment> attachments(Attachments attachments, DiskAddress disk) {

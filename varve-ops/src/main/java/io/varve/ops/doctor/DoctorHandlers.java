@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.doctor;
 
+import io.varve.api.Problem;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.doctor.Examination;
 import io.varve.api.doctor.ExaminePools;
@@ -15,6 +16,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,11 +41,14 @@ public final class DoctorHandlers {
         request.pools().isEmpty()
             ? varve.pools().list().stream().map(PoolView::name).toList()
             : request.pools();
+    OwnerHosts owners = OwnerHosts.of(context);
     List<PoolFindings> findings = new ArrayList<>();
     for (String name : names) {
       context.concerns(name);
       findings.add(
-          result(varve.upkeep().doctor(name, new DoctorSpec(request.fix(), request.deep()))));
+          withProblems(
+              result(varve.upkeep().doctor(name, new DoctorSpec(request.fix(), request.deep()))),
+              owners.problems(name)));
     }
     return new Examination(
         findings,
@@ -52,6 +57,15 @@ public final class DoctorHandlers {
             varve.pools().list().stream()
                 .filter(pool -> names.contains(pool.name()))
                 .map(PoolView::path)));
+  }
+
+  /// Adds what is wrong in the cluster.
+  private static PoolFindings withProblems(PoolFindings pool, List<Problem> problems) {
+    List<Finding> all = new ArrayList<>(pool.ailments());
+    problems.forEach(each ->
+        all.add(new Finding(FindingKind.CLUSTER, null, each.detail(), null, each.cure(), false)));
+    return new PoolFindings(
+        pool.pool(), pool.layers(), pool.mendable(), pool.forPeople() + problems.size(), all);
   }
 
   private static PoolFindings result(DoctorReport report) {

@@ -12,6 +12,7 @@ enum Metric {
   POOL_CAPACITY_BYTES("Size of the pool's file system."),
   POOL_ALLOCATED_BYTES("Space that the pool's layers take."),
   DISK_LAYERS("Depth of the disk's backing chain."),
+  DISK_OWNER_UP("1 if the host that has this disk of a shared pool in use is alive."),
   DISK_DAMAGED("1 if the disk or one of its snapshots cannot be read."),
   DISK_SNAPSHOTS("Snapshots of the disk."),
   DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS("When the disk's newest snapshot was taken."),

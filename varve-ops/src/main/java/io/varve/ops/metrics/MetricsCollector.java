@@ -14,11 +14,14 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.sharing.OwnerHosts;
 import java.io.File;
 import java.time.Duration;
 import java.time.Instant;
@@ -59,6 +62,7 @@ public final class MetricsCollector {
       }
     }
     context.cluster().ifPresent(cluster -> cluster(cluster.recentView()));
+    attempt("disks", this::owners);
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
@@ -107,6 +111,25 @@ public final class MetricsCollector {
         disk.problem() != null || snapshots.stream().anyMatch(each -> each.size() < 0));
     if (!snapshots.isEmpty()) {
       add(Metric.DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS, labels, snapshots.getLast().created());
+    }
+  }
+
+  private void owners() {
+    OwnerHosts owners = OwnerHosts.of(context);
+    for (DiskOwner owner : owners.inUse()) {
+      String name = owner.address().toString();
+      add(
+          Metric.DISK_OWNER_UP,
+          Map.of(
+              "pool",
+              Addresses.pool(name),
+              "disk",
+              owner.disk().toString(),
+              "name",
+              name,
+              "host",
+              owner.host().name()),
+          owners.isAlive(owner));
     }
   }
 

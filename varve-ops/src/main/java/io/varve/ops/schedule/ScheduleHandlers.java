@@ -3,18 +3,23 @@ package io.varve.ops.schedule;
 
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
+import io.varve.api.Problem;
 import io.varve.api.schedule.ListSchedules;
 import io.varve.api.schedule.RemoveSchedule;
 import io.varve.api.schedule.RemovedSchedule;
+import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.SavedSchedule;
 import io.varve.api.schedule.ScheduleList;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.ScheduleScope;
 import io.varve.api.schedule.ScheduleStatus;
 import io.varve.api.schedule.SetSchedule;
+import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Count;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -24,8 +29,10 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.dispatch.Authorization;
+import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.FreezeTimeouts;
 import io.varve.ops.vm.LibvirtWarnings;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -40,8 +47,7 @@ public final class ScheduleHandlers {
     handlers.add(ScheduleOperations.SET, ScheduleHandlers::set);
     handlers.add(ScheduleOperations.REMOVE, ScheduleHandlers::remove);
     handlers.add(ScheduleOperations.PREVIEW_RETENTION, RetentionTimeline::preview);
-    handlers.add(
-        ScheduleOperations.UPKEEP, (request, context) -> new UpkeepTask(request, context).run());
+    handlers.add(ScheduleOperations.UPKEEP, ScheduleHandlers::keepUp);
   }
 
   private static ScheduleList list(ListSchedules request, OperationContext context) {
@@ -138,5 +144,35 @@ public final class ScheduleHandlers {
       Authorization.require(context.caller(), Permission.ADMINISTER, "the schedule of a pool");
     }
     return subject;
+  }
+
+  /// Without a quorum it runs in each pool that is not shared, and reports the others.
+  private static UpkeepReport keepUp(RunUpkeep request, OperationContext context)
+      throws IOException {
+    SharedUpkeep.Blocked blocked =
+        request.dryRun() ? null : SharedUpkeep.blocked(context).orElse(null);
+    if (blocked == null || (request.pool() != null && !blocked.pools().contains(request.pool()))) {
+      return new UpkeepTask(request, context).run();
+    }
+    int failed = 0;
+    for (PoolView pool :
+        request.pool() == null ? context.varve().pools().list() : List.<PoolView>of()) {
+      if (!blocked.pools().contains(pool.name())) {
+        failed +=
+            new UpkeepTask(new RunUpkeep(pool.name(), false), context).run().exitCode() == 0
+                ? 0
+                : 1;
+      }
+    }
+    Problem reason = blocked.reason();
+    throw new ApiException(
+        Problem.of(
+            reason.status(),
+            reason.code(),
+            "upkeep did not run in shared pools%s: %s"
+                .formatted(
+                    failed == 0 ? "" : ", and failed in " + Count.of(failed, "other pool"),
+                    reason.detail()),
+            reason.cure()));
   }
 }

@@ -23,21 +23,29 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The owners of the disks in shared pools, with the state of their hosts.
 public final class OwnerHosts {
 
-  private static final OwnerHosts NONE = new OwnerHosts(Map.of(), new ClusterView(List.of(), null));
+  private static final OwnerHosts NONE =
+      new OwnerHosts(Set.of(), Map.of(), new ClusterView(List.of(), null), null);
+
+  private final Set<String> shared;
 
   /// By the address of the disk.
   private final Map<String, DiskOwner> owners;
 
   private final ClusterView view;
+  private final @Nullable UUID self;
 
-  private OwnerHosts(Map<String, DiskOwner> owners, ClusterView view) {
+  private OwnerHosts(
+      Set<String> shared, Map<String, DiskOwner> owners, ClusterView view, @Nullable UUID self) {
+    this.shared = shared;
     this.owners = owners;
     this.view = view;
+    this.self = self;
   }
 
   /// Reads them once, for a listing. Outside a cluster there are none.
@@ -46,15 +54,15 @@ public final class OwnerHosts {
   }
 
   private static OwnerHosts of(Varve varve, ClusterView view) {
-    Set<UUID> shared =
+    Set<String> shared =
         SharedPools.of(varve).list().stream()
-            .map(SharedPools.SharedPool::id)
+            .map(SharedPools.SharedPool::name)
             .collect(Collectors.toSet());
     Map<String, DiskOwner> owners = new TreeMap<>();
     Owners.of(varve).list().stream()
-        .filter(owner -> shared.contains(owner.pool()))
+        .filter(owner -> shared.contains(owner.address().pool()))
         .forEach(owner -> owners.put(owner.address().toString(), owner));
-    return new OwnerHosts(owners, view);
+    return new OwnerHosts(shared, owners, view, Owners.of(varve).self().id());
   }
 
   /// The disks that are in use, by address.
@@ -87,11 +95,11 @@ public final class OwnerHosts {
   }
 
   /// A VM with the state that the pool records, if it is on another host.
-  public VmView located(VmView vm, Varve varve) {
+  public VmView located(VmView vm) {
     List<String> disks =
         vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).toList();
     DiskOwner owner = deciding(disks).orElse(null);
-    if (owner == null || owner.host().id().equals(Owners.of(varve).self().id())) {
+    if (owner == null || owner.host().id().equals(self)) {
       return vm;
     }
     if (!owner.isExclusive() || isAlive(owner)) {
@@ -113,15 +121,31 @@ public final class OwnerHosts {
     return view.find(owner.host().id()).filter(Member::alive).isPresent();
   }
 
-  /// What keeps this host from changing a shared pool: a lost quorum, or else owners that are down.
+  /// What is wrong in the cluster of a pool: a lost quorum, or else the members and owners that are
+  /// down. Empty if the pool is not shared.
   public List<Problem> problems(String pool) {
     Problem noQuorum = view.noQuorum();
-    return noQuorum != null
-        ? List.of(noQuorum)
-        : inUse().stream()
+    if (!shared.contains(pool)) {
+      return List.of();
+    }
+    if (noQuorum != null) {
+      return List.of(noQuorum);
+    }
+    Stream<Problem> members =
+        view.members().stream()
+            .filter(each -> !each.alive() && !each.maintenance())
+            .map(each ->
+                Problem.of(
+                    503,
+                    "host-unreachable",
+                    "member '" + each.name() + "' of the cluster is down",
+                    "Start its server. If it has failed for good: varve cluster remove "
+                        + each.name()));
+    Stream<Problem> disks =
+        inUse().stream()
             .filter(owner -> pool.equals(owner.address().pool()) && !isAlive(owner))
-            .map(owner -> down(view, owner))
-            .toList();
+            .map(owner -> down(view, owner));
+    return Stream.concat(disks, members).toList();
   }
 
   /// The host to send a disk's requests to. Empty if it is down and does not exclude other hosts.

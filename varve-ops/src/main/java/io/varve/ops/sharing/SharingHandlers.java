@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.sharing.FindReaders;
 import io.varve.api.sharing.FoundReaders;
+import io.varve.api.sharing.OwnedDisk;
 import io.varve.api.sharing.ProbeFindings;
 import io.varve.api.sharing.ProbeStore;
 import io.varve.api.sharing.SharingOperations;
@@ -26,6 +27,8 @@ import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -43,9 +46,18 @@ public final class SharingHandlers {
     handlers.add(
         SharingOperations.JOIN,
         (request, context) -> PoolDirectory.of(context).joinListed(id(request.id())));
+    handlers.add(SharingOperations.OWNERS, (_, context) -> owners(context));
     handlers.add(SharingOperations.PROBE, SharingHandlers::probe);
     handlers.add(SharingOperations.SNAPSHOT, SharingHandlers::snapshot);
     handlers.add(SharingOperations.READERS, SharingHandlers::readers);
+  }
+
+  private static List<OwnedDisk> owners(OperationContext context) {
+    OwnerHosts owners = OwnerHosts.of(context);
+    return owners.inUse().stream()
+        .map(owner -> owner.address().toString())
+        .map(disk -> new OwnedDisk(disk, Objects.requireNonNull(owners.ofDisk(disk))))
+        .toList();
   }
 
   private static UUID id(String text) {

@@ -10,6 +10,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.VmView;
 import io.varve.ops.OperationContext;
+import io.varve.ops.sharing.OwnerHosts;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -35,7 +36,8 @@ record Inventory(
     List<VmView> vms,
     Map<String, Long> heldBySnapshots,
     Map<String, List<CopyView>> replicas,
-    List<JobView> jobs) {
+    List<JobView> jobs,
+    OwnerHosts owners) {
 
   static Inventory read(OperationContext context, boolean withSpace) {
     Varve varve = context.varve();
@@ -61,15 +63,21 @@ record Inventory(
     }
     List<CopyView> replicas =
         varve.copies().list((pool, why) -> warn(context, "the replicas of pool " + pool, why));
+    OwnerHosts owners = OwnerHosts.of(context);
     return new Inventory(
         context.clock().instant(),
         pools,
         disks,
-        attempt(context, "VMs", varve.vms()::list, List.of()),
+        attempt(
+            context,
+            "VMs",
+            () -> varve.vms().list().stream().map(owners::located).toList(),
+            List.of()),
         held,
         replicas.stream()
             .collect(Collectors.groupingBy(CopyView::disk, TreeMap::new, Collectors.toList())),
-        attempt(context, "jobs", () -> varve.jobs().list(null, true), List.of()));
+        attempt(context, "jobs", () -> varve.jobs().list(null, true), List.of()),
+        owners);
   }
 
   /// Returns `otherwise`, with a warning, if the engine cannot answer.

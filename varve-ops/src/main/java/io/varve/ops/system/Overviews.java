@@ -142,7 +142,8 @@ public final class Overviews {
         Stream.concat(Stream.of(vm.problem()), disks.stream().map(DiskView::problem))
             .filter(Objects::nonNull)
             .findFirst()
-            .orElse(null));
+            .orElse(null),
+        inventory.owners().hostOf(addresses));
   }
 
   private OverviewRow row(DiskView disk) {
@@ -160,7 +161,8 @@ public final class Overviews {
             : snapshot(snapshots.getLast().name(), snapshots.getLast().created(), null),
         replica(addresses),
         held(addresses),
-        disk.problem());
+        disk.problem(),
+        inventory.owners().hostOf(addresses));
   }
 
   private NewestSnapshot snapshot(String name, Instant created, @Nullable Consistency consistency) {

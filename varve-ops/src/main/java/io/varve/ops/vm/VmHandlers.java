@@ -26,6 +26,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.snapshot.Remarks;
 import io.varve.ops.snapshot.SnapshotResults;
 import java.nio.file.Path;
@@ -64,9 +65,10 @@ public final class VmHandlers {
 
   private static VmList list(ListVms request, OperationContext context) {
     NameFilter filter = new NameFilter(request.match());
+    OwnerHosts owners = OwnerHosts.of(context);
     List<Vm> vms =
         context.varve().vms().list().stream()
-            .map(VmResults::of)
+            .map(vm -> VmResults.of(vm, owners))
             .filter(vm -> filter.matches(vm.name()))
             .filter(vm -> request.status() == null || vm.status() == request.status())
             .toList();
@@ -93,7 +95,7 @@ public final class VmHandlers {
         pools.stream().filter(pool -> pool.kind() == PoolKind.VIRTUAL).map(PoolView::path).toList();
     boolean mayPause = external && vm.problem() == null && VmResults.isActive(vm);
     return new VmDetails(
-        VmResults.of(vm),
+        VmResults.of(vm, OwnerHosts.of(context)),
         external,
         VmResults.resumableSnapshots(vm),
         outdatedDevices(vm, folders),

@@ -13,6 +13,7 @@ import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
+import io.varve.ops.sharing.OwnerHosts;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,13 @@ public final class VmResults {
         vm.snapshots().stream().map(VmResults::of).toList(),
         excluded(vm.excluded()),
         vm.problem(),
-        vm.cure());
+        vm.cure(),
+        null);
+  }
+
+  /// With its host in the cluster.
+  static Vm of(VmView vm, OwnerHosts owners) {
+    return of(owners.located(vm)).withHost(owners.hostOf(disksInPools(vm)));
   }
 
   public static VmSnapshot of(VmSnapshotView snapshot) {

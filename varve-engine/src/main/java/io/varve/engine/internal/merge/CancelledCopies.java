@@ -17,6 +17,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.qcow2.Qcow2Intake;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -60,9 +61,9 @@ final class CancelledCopies {
     LayerRow kept = rows.get(keeper);
     job.alone(() -> {
       try (FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.KEY_CHANGER)) {
-        long before = file.allocatedBytes();
+        long before = Qcow2Space.allocatedBytes(file);
         free(kept, rows.subList(0, keeper));
-        job.freed(before - file.allocatedBytes());
+        job.freed(before - Qcow2Space.allocatedBytes(file));
       } catch (ImageInUseException _) {
         return false;
       }

@@ -26,6 +26,7 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.op.LayerMerge;
 import io.varve.image.op.MergeCost;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -108,7 +109,7 @@ public final class FlattenJob implements JobKind {
     for (LayerRow row : plan.unread(family)) {
       try (FileStorage file =
           FileStorage.open(found.site().file(row), FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
-        freed += file.allocatedBytes();
+        freed += Qcow2Space.allocatedBytes(file);
       }
     }
     try (OpenRun run = OpenRun.lookUp(found.site(), plan.run())) {

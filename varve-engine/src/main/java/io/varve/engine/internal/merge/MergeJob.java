@@ -24,6 +24,7 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.op.LayerMerge;
 import io.varve.image.op.MergeCost;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
@@ -300,7 +301,7 @@ public final class MergeJob implements JobKind {
   private void finish(JobRun job, OpenRun run, Work work) throws IOException {
     Path top = job.site().file(run.top());
     try (FileStorage file = FileStorage.open(top, FileAccess.READ_ONLY, LockMode.NONE)) {
-      job.freed(work.before - file.allocatedBytes());
+      job.freed(work.before - Qcow2Space.allocatedBytes(file));
     }
     job.save(job.args().with("run", "").with("earlier", work.earlier + work.total));
     job.alone(() -> {

@@ -24,6 +24,7 @@ import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.FolderFlush;
@@ -225,7 +226,7 @@ public final class ReclaimJob implements JobKind {
 
   private static void punch(JobRun job, Dead dead) throws IOException {
     FileStorage file = LayerFiles.unfrozen(job.site().file(dead.layer()), LockMode.NONE);
-    long before = file.allocatedBytes();
+    long before = Qcow2Space.allocatedBytes(file);
     try (Qcow2Layer layer =
         LayerFiles.openToReorganize(file, LayerFiles.readWrite().withRequireWhole(true))) {
       LayerFiles.requireLayer(layer, dead.layer().id());
@@ -239,7 +240,7 @@ public final class ReclaimJob implements JobKind {
         }
       }
       layer.flush();
-      job.freed(before - file.allocatedBytes());
+      job.freed(before - Qcow2Space.allocatedBytes(file));
     }
   }
 }

@@ -30,6 +30,7 @@ import io.varve.image.op.UnitMerge;
 import io.varve.image.qcow2.Qcow2Intake;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -431,7 +432,7 @@ public final class OpenRun implements Closeable {
   public long freed(MergeCost cost) throws IOException {
     long bytes = -cost.grownBytes();
     for (int i = 0; i < rows.size(); i++) {
-      bytes += i == keeper ? 0 : layers.get(i).storage().allocatedBytes();
+      bytes += i == keeper ? 0 : Qcow2Space.allocatedBytes(layers.get(i).storage());
     }
     return bytes;
   }
@@ -440,7 +441,7 @@ public final class OpenRun implements Closeable {
   public long allocatedBytes() throws IOException {
     long bytes = 0;
     for (Qcow2Layer layer : layers) {
-      bytes += layer.storage().allocatedBytes();
+      bytes += Qcow2Space.allocatedBytes(layer.storage());
     }
     return bytes;
   }

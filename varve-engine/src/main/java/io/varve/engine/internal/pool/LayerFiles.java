@@ -14,6 +14,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.qcow2.RedoLogs;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
@@ -366,7 +367,7 @@ public final class LayerFiles {
       return 0;
     }
     try (FileStorage claimed = claim(file)) {
-      long bytes = claimed.allocatedBytes();
+      long bytes = Qcow2Space.allocatedBytes(claimed);
       fence.delete(file);
       Directories.flush(folderOf(file));
       return bytes;

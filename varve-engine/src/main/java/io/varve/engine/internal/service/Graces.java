@@ -22,6 +22,7 @@ import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.TimeSpan;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -111,7 +112,7 @@ final class Graces {
     try (FileStorage file =
         FileStorage.open(
             site.file(PoolSite.fileName(layer)), FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
-      return file.allocatedBytes();
+      return Qcow2Space.allocatedBytes(file);
     } catch (IOException _) {
       // What is missing takes no space; a user who brings it back is told.
       return 0;

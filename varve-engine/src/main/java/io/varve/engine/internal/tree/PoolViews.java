@@ -12,6 +12,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.StoreView;
+import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -95,7 +96,7 @@ public final class PoolViews {
     for (LayerRow layer : layers) {
       try (FileStorage file =
           FileStorage.open(site.file(layer), FileAccess.READ_ONLY, LockMode.NONE)) {
-        sum += file.allocatedBytes();
+        sum += Qcow2Space.allocatedBytes(file);
       } catch (IOException _) {
         // A missing file takes no space; the view of its disk says that it is missing.
         sum += 0;

@@ -18,6 +18,7 @@ import io.varve.engine.model.SpaceView;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Space;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -72,7 +73,8 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
       Path file = found.site().file(active);
       try (Qcow2Layer look = LayerFiles.openToLook(file)) {
         before.add(
-            new Before(file, FileFacts.space(look, snapshot), look.storage().allocatedBytes()));
+            new Before(
+                file, FileFacts.space(look, snapshot), Qcow2Space.allocatedBytes(look.storage())));
       }
       parts.add(
           part(
@@ -114,7 +116,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
     long freed = before.held.allocatedBytes() + before.held.indexBytes();
     long punched;
     try (Qcow2Layer look = LayerFiles.openToLook(before.file)) {
-      punched = Math.clamp(before.allocated - look.storage().allocatedBytes(), 0, freed);
+      punched = Math.clamp(before.allocated - Qcow2Space.allocatedBytes(look.storage()), 0, freed);
     }
     List<String> notes =
         punched > 0 || freed == 0
