@@ -40,6 +40,8 @@ class FencingRulesTest {
           "PoolMigration",
           "ReleaseDisks",
           "ReturnFiles",
+          // Its scratch directory is beside the files of a pool, and belongs to one probe.
+          "StoreContract",
           "StoredLooks",
           "UpkeepFileMigration",
           "VmClones",

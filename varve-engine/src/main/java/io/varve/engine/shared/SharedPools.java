@@ -42,6 +42,11 @@ public interface SharedPools {
   ///   external storage or belongs to another cluster
   SharedPool share(String pool, boolean trust);
 
+  /// Accepts only mounts that are known to be safe.
+  default SharedPool share(String pool) {
+    return share(pool, false);
+  }
+
   /// The shared pool in a directory, whether or not it is in the catalog; null if there is none.
   @Nullable SharedPool find(Path folder);
 
