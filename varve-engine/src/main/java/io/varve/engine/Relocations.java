@@ -23,4 +23,14 @@ public interface Relocations {
   ///
   /// @param directory for the files, outside all pools
   Relocation release(String vm, Path directory, boolean dryRun);
+
+  /// Moves a disk to another pool, with its snapshots and everything that is recorded about them.
+  ///
+  /// @param withClones also move the disks that share layers with it, instead of refusing
+  /// @throws RefusedException if it is served, or its VM runs without libvirt
+  /// @throws BusyException if it has an unfinished job
+  Relocation moveDisk(DiskAddress disk, String pool, boolean withClones, boolean dryRun);
+
+  /// Like [#moveDisk], for all disks of a VM that are in pools.
+  Relocation moveVm(String vm, String pool, boolean withClones, boolean dryRun);
 }

@@ -124,6 +124,7 @@ final class StaleWriterScenarios {
           Path image = p.file("e");
           return v -> v.disks().importImage(POOL, "b", image, LayerFormat.QCOW2);
         });
+    add(all, "move", StaleWriterScenarios::move);
     add(all, "adopt", p -> p.adopt(false));
     add(all, "adopt a copy", p -> p.adopt(true));
   }
@@ -387,6 +388,11 @@ final class StaleWriterScenarios {
     varve.pools().create(PoolSpec.external("san", Files.createDirectory(root.resolve("san"))));
     varve.disks().create("san", "e", DISK);
     return write("e", 0, 3, 1);
+  }
+
+  private Consumer<Varve> move() {
+    chain().varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
+    return v -> v.relocations().moveDisk(at("a"), "other", false, false);
   }
 
   private Consumer<Varve> adoptVm(boolean copy) throws IOException {

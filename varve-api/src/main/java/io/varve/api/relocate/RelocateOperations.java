@@ -16,5 +16,15 @@ public final class RelocateOperations {
           .requires(Permission.ADMINISTER, "Gives a libvirt VM standalone files and unregisters it")
           .returns(RelocationReport.class);
 
+  public static final Operation<MoveVm, RelocationReport> MOVE_VM =
+      Operation.post("moveVm", "/vms/{vm}/move", MoveVm.class)
+          .requires(Permission.OPERATE, "Moves the disks of a VM to another pool")
+          .returns(RelocationReport.class);
+
+  public static final Operation<MoveDisk, RelocationReport> MOVE_DISK =
+      Operation.post("moveDisk", "/pools/{pool}/disks/{disk}/move", MoveDisk.class)
+          .requires(Permission.OPERATE, "Moves a disk to another pool")
+          .returns(RelocationReport.class);
+
   private RelocateOperations() {}
 }

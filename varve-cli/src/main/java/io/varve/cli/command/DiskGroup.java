@@ -50,6 +50,7 @@ import picocli.CommandLine.Parameters;
       DiskGroup.Show.class,
       PathAction.class,
       DiskGroup.Rename.class,
+      MoveActions.OfDisk.class,
       DiskGroup.Resize.class,
       DiskDelete.class,
       DiskUndelete.class,

@@ -28,6 +28,7 @@ import picocli.CommandLine.Parameters;
     subcommands = {
       VmAdopt.class,
       VmRelease.class,
+      MoveActions.OfVm.class,
       VmGroup.Add.class,
       VmGroup.Remove.class,
       VmGroup.ListAll.class,

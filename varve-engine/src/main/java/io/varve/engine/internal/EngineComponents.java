@@ -24,6 +24,7 @@ import io.varve.engine.internal.merge.StayingLayers;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.relocate.MoveFamily;
 import io.varve.engine.internal.relocate.ReleaseDisks;
 import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.space.LayerSpaces;
@@ -237,6 +238,7 @@ public record EngineComponents(
     journal.register(parts.restore);
     journal.register(parts.adopt);
     journal.register(new AdoptVmDisks(context, journal, runners));
+    journal.register(new MoveFamily(context, journal, runners));
     journal.register(new ReleaseDisks(context, journal, runners));
     journal.register(parts.rename);
     journal.register(parts.promote);

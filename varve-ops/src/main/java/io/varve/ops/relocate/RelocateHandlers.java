@@ -3,17 +3,22 @@ package io.varve.ops.relocate;
 
 import io.varve.api.ApiException;
 import io.varve.api.relocate.AdoptVm;
+import io.varve.api.relocate.MoveDisk;
+import io.varve.api.relocate.MoveVm;
 import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
 import io.varve.api.vm.ExcludedDisk;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Relocations;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.dispatch.Authorization;
 import io.varve.ops.vm.VmAddresses;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,6 +30,8 @@ public final class RelocateHandlers {
   public static void register(Handlers handlers) {
     handlers.add(RelocateOperations.ADOPT_VM, RelocateHandlers::adopt);
     handlers.add(RelocateOperations.RELEASE_VM, RelocateHandlers::release);
+    handlers.add(RelocateOperations.MOVE_VM, RelocateHandlers::moveVm);
+    handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
   }
 
   private static RelocationReport adopt(AdoptVm request, OperationContext context) {
@@ -62,8 +69,33 @@ public final class RelocateHandlers {
             .varve()
             .relocations()
             .release(request.vm(), Path.of(request.to()), request.dryRun());
-    released.disks().forEach(disk -> context.concerns(Addresses.pool(disk.from())));
-    return report(released);
+    return leftPools(released, context);
+  }
+
+  private static RelocationReport moveVm(MoveVm request, OperationContext context) {
+    Relocations relocations = towards(request.to(), context);
+    return leftPools(
+        relocations.moveVm(request.vm(), request.to(), request.withClones(), request.dryRun()),
+        context);
+  }
+
+  private static RelocationReport moveDisk(MoveDisk request, OperationContext context) {
+    DiskAddress disk = Addresses.disk(request.pool(), request.disk());
+    Relocations relocations = towards(request.to(), context);
+    return leftPools(
+        relocations.moveDisk(disk, request.to(), request.withClones(), request.dryRun()), context);
+  }
+
+  private static Relocations towards(String pool, OperationContext context) {
+    Authorization.requirePool(context.caller(), pool);
+    context.concerns(pool);
+    return context.varve().relocations();
+  }
+
+  /// Names the pools that the disks came from in the audit record.
+  private static RelocationReport leftPools(Relocation relocation, OperationContext context) {
+    relocation.disks().forEach(disk -> context.concerns(Addresses.pool(disk.from())));
+    return report(relocation);
   }
 
   private static RelocationReport report(Relocation relocation) {

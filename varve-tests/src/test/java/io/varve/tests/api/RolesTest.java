@@ -53,6 +53,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> OPERATOR =
       words(
           """
+          moveDisk moveVm
           attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm

@@ -119,6 +119,7 @@ final class GuideHost implements Closeable {
             .matcher(printed)
             .replaceAll(root + "/$1/")
             .replaceAll("--libvirt (\\w+)", "--libvirt '" + libvirt.uri() + "#$1'")
+            .replaceAll("vm adopt (\\w+)", "vm adopt '" + libvirt.uri() + "#$1'")
             .replace("--group libvirt-qemu", "--group " + group)
             .replace("-m 2G -accel kvm", "-m 128M -accel tcg");
     return DISK_PATH

@@ -115,7 +115,7 @@ class VmAdoptIT {
   }
 
   @Test
-  void aWritingGuestIsAdoptedAndReleased() throws IOException {
+  void aWritingGuestIsAdoptedMovedAndReleased() throws IOException {
     Path template = image("template.qcow2");
     Path system = overlay("shop.qcow2", "template.qcow2");
     Path data = image("data.raw", "-f", "raw");
@@ -139,6 +139,18 @@ class VmAdoptIT {
     guest.awaitProgress();
     cli.ok("vm", "snapshot", "shop@one");
     long one = GuestNumbers.requireWhole(scratch, snapshot("shop@one"), snapshot("shop-vdb@one"));
+    cli.ok("doctor");
+
+    cli.ok("pool", "create", "q", bed.folder.resolve("q").toString());
+    guest.awaitProgress();
+    assertThat(cli.ok("vm", "move", "shop", "--pool", "q").out()).contains("block copy");
+    assertThat(bed.folder.resolve("pool/layers")).isEmptyDirectory();
+    assertThat(bed.stored("shop")).contains(bed.file("q/shop").toString());
+    guest.awaitProgress();
+    cli.ok("vm", "snapshot", "shop@two");
+    assertThat(GuestNumbers.requireWhole(scratch, snapshot("shop@two"), snapshot("shop-vdb@two")))
+        .isGreaterThan(one);
+    assertThat(cli.ok("vm", "show", "shop").out()).contains("one", "two");
     cli.ok("doctor");
 
     Path out = Files.createDirectory(bed.folder.resolve("out"));

@@ -284,4 +284,9 @@ public final class OwnerRows {
         .filter(now -> now.epoch().equals(expected.epoch()))
         .orElseThrow(() -> AttachmentErrors.ownerChanged(expected));
   }
+
+  /// Deletes the owner row of a disk that has moved to a pool which is not shared.
+  public static void forget(CatalogTx tx, UUID pool, UUID disk) {
+    OwnerRow.ROWS.in(tx, pool).delete(disk);
+  }
 }

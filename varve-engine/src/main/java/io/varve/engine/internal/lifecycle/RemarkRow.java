@@ -119,6 +119,16 @@ public record RemarkRow(
     return next;
   }
 
+  /// Makes the next [Mark#sequence] follow those of snapshots that came from another pool.
+  public static void continueSequence(CatalogTx tx, UUID pool) {
+    long highest =
+        ROWS.in(tx, pool).list().stream().mapToLong(row -> row.mark.sequence).max().orElse(0);
+    RowTable<Long> counter = SEQUENCE.in(tx, pool);
+    if (highest > counter.get(SEQUENCE_KEY).orElse(0L)) {
+      counter.put(highest);
+    }
+  }
+
   private static final String SEQUENCE_KEY = "pool";
   private static final RowType<Long> SEQUENCE =
       RowType.of(

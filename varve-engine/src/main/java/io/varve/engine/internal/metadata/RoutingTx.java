@@ -52,6 +52,11 @@ final class RoutingTx implements CatalogTx, RawRows {
   }
 
   @Override
+  public List<RawRow> rawRowsOwnedBy(UUID pool, UUID owner) {
+    return pools.readFeatureRows(pool).rawRowsOwnedBy(pool, owner);
+  }
+
+  @Override
   public void putRawRow(UUID pool, RawRow row) {
     pools.changeFeatureRows(pool).putRawRow(pool, row);
   }

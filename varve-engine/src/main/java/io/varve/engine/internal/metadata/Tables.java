@@ -173,6 +173,11 @@ public final class Tables implements CatalogTx, RawRows {
   }
 
   @Override
+  public List<RawRow> rawRowsOwnedBy(UUID pool, UUID owner) {
+    return List.copyOf(rawByOwner.get(owner));
+  }
+
+  @Override
   public void putRawRow(UUID pool, RawRow row) {
     raw.put(row);
   }

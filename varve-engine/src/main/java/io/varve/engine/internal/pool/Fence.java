@@ -152,6 +152,11 @@ public final class Fence implements AutoCloseable {
     return HELD.get().stream().anyMatch(fence -> fence.isIn(site));
   }
 
+  /// Returns true if [#of] would find a fence.
+  public static boolean isHeld(PoolSite site, UUID family) {
+    return HELD.get().stream().anyMatch(fence -> fence.isIn(site) && fence.scope.covers(family));
+  }
+
   private boolean isIn(PoolSite other) {
     return site.row().id().equals(other.row().id()) && site.root().equals(other.root());
   }

@@ -71,6 +71,11 @@ public record Handover(String vm, String device, Path from, Path to) {
     VmStorage storage = storageOf(runner);
     Path folder = LayerFiles.folderOf(to);
     Progress progress = FreeSpaceGuard.watched(context, folder, context.progress("copy " + device));
+    if (VmConnector.disk(runner, from).filter(disk -> disk.device().equals(device)).isEmpty()) {
+      throw new VmException(
+          "%s is in use, but not as %s of VM '%s'".formatted(from, device, vm),
+          "Stop the program that writes to it, then repeat the command.");
+    }
     storage.startCopy(device, to, shallow);
     while (true) {
       VmStorage.Copy copy = ownCopy(storage);

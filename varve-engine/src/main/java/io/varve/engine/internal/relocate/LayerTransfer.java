@@ -2,13 +2,16 @@
 package io.varve.engine.internal.relocate;
 
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.image.op.Progress;
 import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,6 +39,22 @@ public final class LayerTransfer {
       FileCopy.copy(from, at, to, at, length);
       progress.advance(at + length, size);
     }
+  }
+
+  /// Gives a pool the layer of another pool: a hard link if possible, otherwise a durable copy with
+  /// the same owner. The caller flushes the folder.
+  static void bring(Context context, Fence fence, FileStorage from, Path target, boolean writable)
+      throws IOException {
+    if (fence.addName(from.path(), target)) {
+      return;
+    }
+    try (FileStorage to = fence.createStaged(target, LockMode.WRITER)) {
+      Ownership.of(from.path()).giveTo(to.path());
+      copy(context, from, to, "move");
+      to.flush();
+    }
+    fence.publish(target);
+    Fence.setWritable(target, writable);
   }
 
   /// True if the file may get a second name in that folder.

@@ -13,6 +13,8 @@ public interface RawRows {
   /// Sorted by key.
   List<RawRow> rawRows(UUID pool, String kind);
 
+  List<RawRow> rawRowsOwnedBy(UUID pool, UUID owner);
+
   void putRawRow(UUID pool, RawRow row);
 
   /// Returns false if the row did not exist.

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.BusyException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Relocations;
@@ -32,6 +33,16 @@ final class RelocationsImpl implements Relocations {
   @Override
   public Relocation release(String vm, Path directory, boolean dryRun) {
     return Problems.guard(() -> new VmRelease(parts, vm, directory).run(dryRun));
+  }
+
+  @Override
+  public Relocation moveDisk(DiskAddress disk, String pool, boolean withClones, boolean dryRun) {
+    return Problems.guard(() -> new DiskMoves(parts, pool, withClones, dryRun).moveDisk(disk));
+  }
+
+  @Override
+  public Relocation moveVm(String vm, String pool, boolean withClones, boolean dryRun) {
+    return Problems.guard(() -> new DiskMoves(parts, pool, withClones, dryRun).moveVm(vm));
   }
 
   /// @throws RefusedException if the pool is on external storage

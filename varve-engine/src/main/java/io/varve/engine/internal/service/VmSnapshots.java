@@ -249,7 +249,8 @@ final class VmSnapshots {
   /// Its disk, or the device where that was deleted.
   private String nameOf(StateRecord.Member member) {
     DiskRow disk = parts.context().read(tx -> tx.disk(member.disk())).orElse(null);
-    PoolRow pool = parts.context().read(tx -> tx.pool(member.pool())).orElse(null);
+    PoolRow pool =
+        disk == null ? null : parts.context().read(tx -> tx.pool(disk.pool())).orElse(null);
     if (disk != null && pool != null) {
       return new Resolver.Found(new PoolSite(pool), disk).address();
     }
@@ -316,7 +317,8 @@ final class VmSnapshots {
     List<Resolver.Found> disks = new ArrayList<>();
     for (StateRecord.Member member : record.disks()) {
       DiskRow disk = parts.context().read(tx -> tx.disk(member.disk())).orElse(null);
-      PoolRow pool = parts.context().read(tx -> tx.pool(member.pool())).orElse(null);
+      PoolRow pool =
+          disk == null ? null : parts.context().read(tx -> tx.pool(disk.pool())).orElse(null);
       if (disk != null && pool != null) {
         disks.add(new Resolver.Found(new PoolSite(pool), disk));
       }

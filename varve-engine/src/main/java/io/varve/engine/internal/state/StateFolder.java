@@ -29,6 +29,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -214,6 +215,24 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
       Path file = state.folder().resolve(SavedVmState.RECORD);
       locks.withAnyFence(site, fence -> fence.write(file, text.getBytes(StandardCharsets.UTF_8)));
     }
+  }
+
+  /// Replaces the record of a complete state whose disks have moved to other pools. Other processes
+  /// may keep the previous one, so a disk is looked for in all pools.
+  public void update(StateRecord state) throws IOException {
+    Path file = whole(state.id()).resolve(SavedVmState.RECORD);
+    byte[] text = state.encode().getBytes(StandardCharsets.UTF_8);
+    locks.withAnyFence(site, fence -> fence.write(file, text));
+    KNOWN.remove(root);
+  }
+
+  /// The complete states whose first disk is one of these.
+  public List<SavedVmState> startingWith(Set<UUID> disks) throws IOException {
+    KNOWN.remove(root);
+    return all().stream()
+        .filter(state ->
+            state.record().disks().stream().limit(1).anyMatch(it -> disks.contains(it.disk())))
+        .toList();
   }
 
   /// Deletes a complete or unfinished state, if it exists.

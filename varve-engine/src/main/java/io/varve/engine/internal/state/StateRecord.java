@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,16 @@ public record StateRecord(
                     each.device))
             .toList();
     return new StateRecord(id, vm, name, taken, asked, reached, program, bound, files);
+  }
+
+  /// The same state after these disks have moved to a pool.
+  public StateRecord withPool(Set<UUID> moved, UUID pool) {
+    List<Member> members =
+        disks.stream()
+            .map(it ->
+                moved.contains(it.disk) ? new Member(pool, it.disk, it.snapshot, it.device) : it)
+            .toList();
+    return new StateRecord(id, vm, name, takenMillis, asked, reached, program, members, files);
   }
 
   /// True if all content has been written.

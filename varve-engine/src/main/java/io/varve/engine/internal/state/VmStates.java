@@ -145,12 +145,13 @@ public final class VmStates {
     UUID snapshot = member.snapshot();
     return tx.pool(member.pool()).isEmpty()
         || has(tx, member.disk(), snapshot)
-        || tx.deletedSnapshots(member.pool()).stream()
-            .map(DeletedRow::snapshot)
-            .anyMatch(snapshot::equals)
-        || tx.intents(member.pool()).stream()
-            .anyMatch(intent -> intent.args().contains(snapshot.toString()))
-        || tx.disksOfPool(member.pool()).stream().anyMatch(disk -> has(tx, disk.id(), snapshot));
+        || tx.pools().stream().anyMatch(pool -> isIn(tx, pool.id(), snapshot));
+  }
+
+  private static boolean isIn(CatalogTx tx, UUID pool, UUID snapshot) {
+    return tx.deletedSnapshots(pool).stream().map(DeletedRow::snapshot).anyMatch(snapshot::equals)
+        || tx.intents(pool).stream().anyMatch(intent -> intent.args().contains(snapshot.toString()))
+        || tx.disksOfPool(pool).stream().anyMatch(disk -> has(tx, disk.id(), snapshot));
   }
 
   private static boolean has(CatalogTx tx, UUID disk, UUID snapshot) {

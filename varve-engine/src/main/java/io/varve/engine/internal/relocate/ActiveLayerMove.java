@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.relocate;
+
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.pool.PendingWrites;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.SetAside;
+import io.varve.engine.internal.vm.Runner;
+import io.varve.engine.internal.vm.VmConnector;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.ImageUse;
+import io.varve.image.storage.LockMode;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Moves the active layer of one disk to another pool, and switches its VM. The layer has moved
+/// once its source file is gone; until then the source counts, unless the VM names the target.
+///
+/// The caller holds the family's lock in both pools.
+final class ActiveLayerMove implements Closeable {
+  private final Context context;
+  private final VmConnector runners;
+  private final Fence from;
+  private final Fence to;
+  private final Path source;
+  private final Path target;
+  private final UUID layer;
+  private final @Nullable Handover handover;
+
+  /// Keeps writers from the source between its copy and its deletion.
+  private @Nullable FileStorage claim;
+
+  private boolean mirroring;
+  private Handover.Outcome found = Handover.Outcome.NOT_SWITCHED;
+
+  ActiveLayerMove(
+      Context context, VmConnector runners, Fence from, Fence to, MoveFamily.Member member) {
+    this.context = context;
+    this.runners = runners;
+    this.from = from;
+    this.to = to;
+    this.layer = member.layer();
+    this.source = from.site().file(PoolSite.fileName(layer));
+    this.target = to.site().file(PoolSite.fileName(layer));
+    String vm = member.vm();
+    this.handover =
+        vm == null
+            ? null
+            : new Handover(
+                vm,
+                Objects.requireNonNull(member.device()),
+                Objects.requireNonNull(member.file()),
+                target);
+  }
+
+  /// For recovery: see [Handover#settle].
+  void settle() throws IOException {
+    if (handover != null) {
+      found = handover.settle(context, runners);
+    }
+  }
+
+  boolean hasMoved() throws IOException {
+    return (found == Handover.Outcome.SWITCHED || Files.notExists(source))
+        && LayerFiles.isLayer(target, layer);
+  }
+
+  /// Gives the target the content of the source, and keeps it so until [#complete].
+  void prepare() throws IOException {
+    if (claim != null || mirroring || hasMoved()) {
+      return;
+    }
+    discard();
+    if (handover != null && ImageUse.of(source).written()) {
+      createEmpty();
+      try (Runner runner = runners.connectGuest(handover.vm())) {
+        handover.copy(context, runner, true);
+      }
+      mirroring = true;
+    } else {
+      claim = LayerFiles.claim(source);
+      PendingWrites.replay(source, LockMode.NONE);
+      LayerTransfer.bring(context, to, claim, target, true);
+      Directories.flush(to.site().folder());
+    }
+  }
+
+  private void createEmpty() throws IOException {
+    try (Qcow2Layer old = LayerFiles.openToLook(source)) {
+      Qcow2CreateOptions options =
+          Overlays.shape(to.site(), old.info(), old.size())
+              .withIdentity(LayerFiles.requireLayer(old, layer));
+      LayerFiles.make(
+          to, target, old.backing().map(options::withBacking).orElse(options), source, null);
+    }
+    Directories.flush(to.site().folder());
+  }
+
+  void complete() throws IOException {
+    if (handover != null && found != Handover.Outcome.UNKNOWN) {
+      try (Runner runner = runners.connectGuest(handover.vm())) {
+        if (claim != null || mirroring) {
+          handover.complete(runner, mirroring);
+        }
+        handover.updateDefinition(runner);
+      }
+    }
+    context.step(MoveFamily.NAME, "leave");
+    from.delete(source);
+    Directories.flush(from.site().folder());
+    close();
+  }
+
+  /// Deletes the target. It is set aside if the VM may have written to it and is gone.
+  void discard() throws IOException {
+    if (found == Handover.Outcome.UNKNOWN
+        && Files.exists(source)
+        && Files.exists(target)
+        && !Fence.isSameFile(source, target)) {
+      new SetAside(to.site()).take(target);
+    }
+    MoveFamily.deleteCopy(to, target, source);
+  }
+
+  @Override
+  public void close() throws IOException {
+    if (claim != null) {
+      claim.close();
+      claim = null;
+    }
+  }
+}
