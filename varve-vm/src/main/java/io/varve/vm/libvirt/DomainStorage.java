@@ -8,7 +8,6 @@ import io.varve.engine.vm.VmStorage.Snapshot;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtSnapshot;
-import io.varve.ops.cluster.Member;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
