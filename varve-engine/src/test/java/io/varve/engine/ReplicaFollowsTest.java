@@ -13,6 +13,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotView;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -70,6 +71,29 @@ class ReplicaFollowsTest {
     assertThat(there.read("a", 0)).isEqualTo(1);
     assertThat(there.read("a@broken", 0)).isEqualTo(2);
     assertThat(behind()).isZero();
+  }
+
+  @Test
+  void aBranchThatTheReceiverDeletedIsNotSentAgain() {
+    here.varve.snapshots().revert(at("a@good"), null);
+    assertThat(link.send("a").sent()).containsExactly("good", "broken");
+    there.varve.snapshots().delete(at("a@broken"));
+
+    assertThat(link.send("a").sent()).isEmpty();
+    assertThat(link.send("a").omitted()).isEmpty();
+  }
+
+  @Test
+  void aSnapshotFollowsARenameUnlessItWasRenamedOnTheReceiver() {
+    link.send("a");
+    there.varve.snapshots().rename(at("a@good"), "kept");
+    here.varve.snapshots().rename(at("a@broken"), "fixed");
+
+    link.send("a");
+
+    assertThat(there.varve.snapshots().list(at("a")))
+        .extracting(SnapshotView::name)
+        .containsExactly("kept", "fixed");
   }
 
   @Test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
@@ -53,10 +55,13 @@ final class ReplicaLink {
     this.limit = limit;
   }
 
-  /// The same link without the `trees` feature: each side takes the other for an older version.
+  /// The same link without the `trees` feature: each side takes the other for an older version. The
+  /// sender may use only the requests that such a receiver knows.
   ReplicaLink withoutTrees() {
-    return filtered(text ->
-        text.replace(" trees\n", "\n").replaceAll(" [0-9a-f-]{36}%2F[0-9a-f-]{36}\n", "\n"));
+    return filtered(text -> {
+      assertThat(text).doesNotMatch("(?s)(put|state|label|head|rename|claim) .*");
+      return text.replace(" trees\n", "\n").replaceAll(" [0-9a-f-]{36}%2F[0-9a-f-]{36}\n", "\n");
+    });
   }
 
   /// Changes each write of either side, as ISO 8859-1 text.

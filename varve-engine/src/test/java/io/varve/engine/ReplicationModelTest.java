@@ -8,7 +8,12 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.ReplicaDisk;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaSnapshot;
+import io.varve.engine.replica.Replicas;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
 import java.nio.ByteBuffer;
@@ -17,15 +22,18 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Random changes to the disks of a pool, with replication in between. After each send the replica
-/// equals its source, and no replicated snapshot is ever lost or changed.
+/// Random changes to the disks of a pool, with replication and broken connections in between. After
+/// each send the replica has its source's whole tree, no replicated snapshot is ever lost or
+/// changed, and a restore returns what the replica has.
 final class ReplicationModelTest {
   private static final int STEPS = 90;
   private static final int SECTOR = 512;
@@ -41,12 +49,18 @@ final class ReplicationModelTest {
   /// The content of each snapshot on the receiver, by its id there.
   private final Map<UUID, ByteBuffer> replicated = new HashMap<>();
 
+  /// The source's ids of the snapshots that the receiver has deleted.
+  private final Set<UUID> pruned = new HashSet<>();
+
   @SeededTest(3)
   void aReplicaEqualsItsSourceAfterEachSend(Seed seed) {
     random = seed.random();
     Path folder = root.resolve(Long.toHexString(seed.value()));
     try (TestBed source = new TestBed(folder.resolve("here")).withPool().withDisk("a", SIZE);
         TestBed receiver = new TestBed(folder.resolve("there")).withPool()) {
+      replicated.clear();
+      pruned.clear();
+      log.clear();
       here = source;
       there = receiver;
       for (int i = 0; i < STEPS; i++) {
@@ -54,6 +68,7 @@ final class ReplicationModelTest {
       }
       disks(here).forEach(this::send);
       there.runJobs();
+      restoreAll(folder.resolve("restored"));
       assertThat(snapshotsThere()).isEqualTo(replicated);
       assertThat(there.varve.upkeep().doctor(TestBed.POOL, DoctorSpec.LOOK).ailments()).isEmpty();
     } catch (VarveException | AssertionError e) {
@@ -68,7 +83,7 @@ final class ReplicationModelTest {
     List<SnapshotView> snapshots = here.varve.snapshots().list(at(disk));
     DiskAddress snapshot = snapshots.isEmpty() ? null : at(disk + "@" + any(snapshots).name());
     List<String> free = NAMES.stream().filter(name -> !disks(here).contains(name)).toList();
-    int choice = random.nextInt(22);
+    int choice = random.nextInt(25);
     log.add("%d: %s %s".formatted(choice, disk, snapshot));
     switch (choice) {
       case 0, 1, 2, 3 -> here.write(disk, start, random.nextInt(256), length);
@@ -99,6 +114,17 @@ final class ReplicationModelTest {
       }
       case 15 -> recreate(disk);
       case 16 -> pruneReplica(disk);
+      case 17 -> {
+        if (snapshot != null) {
+          here.varve.schedules().describe(snapshot, random.nextBoolean() ? "" : "größe " + length);
+        }
+      }
+      case 18 -> {
+        if (snapshot != null) {
+          here.varve.snapshots().rename(snapshot, "renamed" + log.size());
+        }
+      }
+      case 19, 20, 21 -> sendAndBreak(disk);
       default -> send(disk);
     }
   }
@@ -132,10 +158,26 @@ final class ReplicationModelTest {
             .toList();
     if (!unneeded.isEmpty()) {
       SnapshotView view = any(unneeded);
+      pruned.add(replica(disk).snapshot(view.id()).orElseThrow().origin());
       there.varve.snapshots().delete(at(disk + "@" + view.name()));
       there.runJobs();
       replicated.remove(view.id());
     }
+  }
+
+  private ReplicaDisk replica(String disk) {
+    return Replicas.of(there.varve).open(TestBed.POOL).list().disk(disk).orElseThrow();
+  }
+
+  private void sendAndBreak(String disk) {
+    long bytes = random.nextLong(1L << random.nextInt(5, 20));
+    log.add("breaks after " + bytes);
+    try {
+      new ReplicaLink(here, there).breakingAfter(bytes).send(disk);
+    } catch (VarveException e) {
+      assertThat(e.reason()).containsAnyOf("connection broke", "closed the connection");
+    }
+    remember();
   }
 
   private void send(String disk) {
@@ -146,8 +188,87 @@ final class ReplicationModelTest {
         .filteredOn(copy -> copy.disk().equals("p/" + disk))
         .extracting(CopyView::behind)
         .containsExactly(0);
-    for (SnapshotView view : there.varve.snapshots().list(at(disk))) {
-      replicated.computeIfAbsent(view.id(), _ -> content(view));
+    assertSameTree(disk);
+    remember();
+  }
+
+  private void remember() {
+    for (String disk : disks(there)) {
+      for (SnapshotView view : there.varve.snapshots().list(at(disk))) {
+        replicated.computeIfAbsent(view.id(), _ -> content(view));
+      }
+    }
+  }
+
+  private void assertSameTree(String disk) {
+    ReplicaDisk replica = replica(disk);
+    Map<UUID, ReplicaSnapshot> byOrigin = new HashMap<>();
+    replica.snapshots().forEach(each -> byOrigin.put(each.origin(), each));
+    List<SnapshotView> views = here.varve.snapshots().list(at(disk));
+    Map<UUID, SnapshotRemark> remarks = here.varve.schedules().remarks(at(disk));
+    for (SnapshotView view : views) {
+      ReplicaSnapshot copy = byOrigin.get(view.id());
+      if (copy == null) {
+        assertThat(pruned.contains(view.id()) || view.name().startsWith("copy-"))
+            .as("%s@%s is replicated", disk, view.name())
+            .isTrue();
+        continue;
+      }
+      assertThat(
+              Arrays.mismatch(
+                  there.readAll(disk + "@" + copy.name()), here.readAll(disk + "@" + view.name())))
+          .as(view.name())
+          .isEqualTo(-1);
+      assertThat(copy.created()).isEqualTo(view.created());
+      assertThat(copy.description())
+          .isEqualTo(remarks.getOrDefault(view.id(), SnapshotRemark.NONE).text());
+      assertThat(replica.snapshotNamed(view.name()))
+          .as("its name, unless that is taken")
+          .isPresent();
+      if (view.current()) {
+        assertThat(replica.current()).isEqualTo(copy.id());
+      }
+      // The replica keeps the snapshots that the source has deleted in between.
+      List<UUID> ancestors = new ArrayList<>();
+      for (ReplicaSnapshot at = copy; at != null; at = replica.snapshot(at.parent()).orElse(null)) {
+        ancestors.add(at.origin());
+      }
+      views.stream()
+          .filter(each -> each.name().equals(view.parent()))
+          .filter(each -> byOrigin.containsKey(each.id()) && !pruned.contains(each.id()))
+          .forEach(parent -> assertThat(ancestors).as(view.name()).contains(parent.id()));
+    }
+  }
+
+  private void restoreAll(Path folder) {
+    try (TestBed restored = new TestBed(folder).withPool()) {
+      ReplicaLink link = new ReplicaLink(restored, there);
+      List<ReplicaDisk> replicas = link.read(ReplicaReader::list).disks();
+      Map<String, String> names =
+          replicas.stream().collect(Collectors.toMap(ReplicaDisk::name, ReplicaDisk::name));
+      try {
+        link.breakingAfter(random.nextLong(100, 2L * SIZE)).fetch(names);
+      } catch (StoreException e) {
+        assertThat(e.reason()).contains("broke");
+      }
+      Map<UUID, DiskAddress> copies = link.fetch(names);
+      for (ReplicaDisk replica : replicas) {
+        assertThat(
+                Arrays.mismatch(
+                    restored.readAll(replica.name()),
+                    there.readAll(
+                        replica.name()
+                            + "@"
+                            + replica.snapshot(replica.current()).orElseThrow().name())))
+            .isEqualTo(-1);
+        for (ReplicaSnapshot each : replica.snapshots()) {
+          DiskAddress copy = copies.get(each.id());
+          assertThat(copy).isEqualTo(at("p/" + replica.name() + "@" + each.name()));
+          assertThat(ByteBuffer.wrap(restored.readAll(copy.toString())))
+              .isEqualTo(replicated.get(each.id()));
+          assertThat(restored.varve.snapshots().show(copy).created()).isEqualTo(each.created());
+        }
+      }
     }
   }
 

@@ -8,14 +8,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.Copies.Snapshotting;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.replica.ReplicaInventory;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.FakeVm;
+import io.varve.engine.vm.VmFile;
 import io.varve.image.LayerFormat;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -127,6 +136,101 @@ class VmReplicationTest {
         .containsOnlyKeys("p/a", "p/b");
     assertThat(position("a")).isEqualTo(before);
     assertThat(here.varve.copies().list()).allMatch(copy -> copy.behind() > 0);
+  }
+
+  private ReplicaState stateOf(String disk, String snapshot) {
+    ReplicaInventory all = link.read(ReplicaReader::list);
+    return all.stateOf(all.disk(disk).orElseThrow().snapshotNamed(snapshot).orElseThrow().id())
+        .orElseThrow();
+  }
+
+  private String file(ReplicaState state, String name) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    link.read(reader -> {
+      reader.copyFile(state.id(), name, out);
+      return true;
+    });
+    return out.toString(StandardCharsets.UTF_8);
+  }
+
+  @Test
+  void aStateGainsDisksAndMemoryButKeepsItsFiles() throws IOException {
+    vm.readOnly("vdc");
+    vm.has(new VmFile("uefi-vars", Files.writeString(root.resolve("vars"), "first")));
+    here.varve.vms().snapshot("shop", "one", new VmSnapshotSpec(false, true));
+    link.sendAll("disk:a", Snapshotting.NEVER);
+    assertThat(stateOf("a", "one").missingDisks()).containsExactly("vdb");
+
+    Path stored = TestBed.files(here.folder.resolve("states")).getFirst();
+    Files.writeString(stored.resolve("file-uefi-vars"), "other");
+    assertThat(link.sendAll("vm:shop", Snapshotting.NEVER).warnings())
+        .anyMatch(each -> each.contains("--memory"));
+    assertThat(stateOf("b", "one").missingDisks()).isEmpty();
+    assertThat(stateOf("b", "one").files()).containsOnlyKeys("definition", "file-uefi-vars");
+
+    List<String> disks = List.of("p/a", "p/b");
+    Copies.Run run = here.varve.copies().begin(disks, Snapshotting.NEVER);
+    run.includeMemory(true);
+    link.sendAll(run, disks);
+    assertThat(file(stateOf("a", "one"), "memory")).startsWith("memory of");
+    assertThat(file(stateOf("a", "one"), "file-uefi-vars")).isEqualTo("first");
+    assertThat(TestBed.files(there.folder.resolve("states")))
+        .singleElement()
+        .satisfies(state -> assertThat(state.resolve("received")).exists());
+
+    here.varve.vms().snapshot("shop", "two", new VmSnapshotSpec(false, true));
+    link.sendAll("vm:shop", Snapshotting.NEVER);
+    assertThat(stateOf("a", "two").files()).as("the choice is remembered").containsKey("memory");
+  }
+
+  @Test
+  void theOnlyDiskOfAVmIsSentWithItsDefinition() throws IOException {
+    here.withDisk("c", MIB).varve.snapshots().create(at("c"), "disk-only", SnapshotKindChoice.AUTO);
+    try (FakeVm single =
+        new FakeVm("single-" + root.getFileName(), here.varve.disks().path(at("c")))) {
+      here.varve.vms().add("single", single.address());
+
+      CopyOutcome outcome = link.send("c");
+
+      assertThat(file(stateOf("c", outcome.snapshot()), "definition")).startsWith("single-");
+      assertThat(link.read(ReplicaReader::list).disksOf("single")).hasSize(1);
+    }
+  }
+
+  @Test
+  void whatAnOlderReceiverCannotStoreIsNamed() {
+    here.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
+    here.varve.schedules().describe(at("a@one"), "text");
+
+    assertThat(
+            String.join(
+                "\n", link.withoutTrees().sendAll("vm:shop", Snapshotting.NEVER).warnings()))
+        .contains("times and descriptions", "definition", "UEFI variables", "TPM state");
+
+    link.sendAll("vm:shop", Snapshotting.NEVER);
+    assertThat(stateOf("a", "one").files()).as("after an upgrade").containsKey("definition");
+    assertThat(there.varve.schedules().remarks(at("a")).values())
+        .extracting(SnapshotRemark::text)
+        .contains("text");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "..%2F..%2Fvarve-books 1",
+        "state 1",
+        "file-a%2Fb 1",
+        "definition 99999999999",
+        "definition 1"
+      })
+  void aStateWithAnInvalidFileIsRefused(String file) {
+    here.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
+    ReplicaLink changed =
+        link.filtered(text -> text.replaceFirst("\nfile definition \\d+", "\nfile " + file));
+
+    assertThat(changed.breakingAfter(1L << 40).sendAll("vm:shop", Snapshotting.NEVER).failed())
+        .containsOnlyKeys("p/a", "p/b");
+    assertThat(link.read(ReplicaReader::list).states()).isEmpty();
   }
 
   @Test

@@ -20,4 +20,8 @@ public record ReplicaSnapshot(
     Instant created,
     long size,
     String description,
-    boolean automatic) {}
+    boolean automatic) {
+  public ReplicaSnapshot withParent(@Nullable UUID changed) {
+    return new ReplicaSnapshot(id, origin, name, changed, created, size, description, automatic);
+  }
+}

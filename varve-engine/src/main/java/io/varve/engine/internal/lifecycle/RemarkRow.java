@@ -2,6 +2,7 @@
 package io.varve.engine.internal.lifecycle;
 
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.row.FieldReader;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
@@ -78,6 +79,16 @@ public record RemarkRow(
 
   public static RemarkRow empty(UUID snapshot, UUID disk) {
     return new RemarkRow(snapshot, disk, "", null, Mark.NONE);
+  }
+
+  /// The stored row, or an empty one.
+  public static RemarkRow of(CatalogTx tx, DiskRow disk, UUID snapshot) {
+    return ROWS.in(tx, disk.pool()).get(snapshot).orElse(empty(snapshot, disk.id()));
+  }
+
+  /// True if no user took the snapshot or has renamed it.
+  public boolean isAutomatic(String currentName) {
+    return mark.origin != Origin.USER && mark.name.equals(currentName);
   }
 
   /// Null if the snapshot never expires, or if the stored time is invalid.

@@ -8,9 +8,11 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
@@ -25,8 +27,11 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -55,7 +60,14 @@ final class LocalReader implements ReplicaReader {
   /// What the last listing contained.
   private record Index(Map<UUID, Listed> snapshots, Map<UUID, SavedVmState> states) {}
 
-  private record Listed(Source disk, SnapshotView view) {}
+  /// @param snapshot without its parent, unless it is a compute snapshot
+  /// @param layer null for a compute snapshot
+  /// @param compute the view of a compute snapshot, otherwise null
+  private record Listed(
+      Source disk,
+      ReplicaSnapshot snapshot,
+      @Nullable UUID layer,
+      @Nullable SnapshotView compute) {}
 
   private LocalReader(EngineComponents parts, Problems.Body<List<Source>> sources) {
     this.parts = parts;
@@ -94,30 +106,20 @@ final class LocalReader implements ReplicaReader {
   @Override
   public ReplicaInventory list() {
     return Problems.guard(() -> {
-      Map<UUID, Listed> listed = new LinkedHashMap<>();
-      Map<UUID, UUID> origins = new HashMap<>();
+      Map<UUID, Listed> listed = new HashMap<>();
+      Map<Source, List<Listed>> byDisk = new LinkedHashMap<>();
       for (Source disk : sources.run()) {
-        Map<UUID, UUID> received = Replica.origins(context, disk.found);
-        if (disk.all || !received.isEmpty()) {
-          origins.putAll(received);
-          for (SnapshotView view : parts.snapshotViews().list(disk.found)) {
-            if (disk.all || received.containsKey(view.id())) {
-              listed.put(view.id(), new Listed(disk, view));
-            }
-          }
+        List<Listed> own = storageSnapshots(disk);
+        if (disk.all) {
+          own.addAll(computeSnapshots(disk));
+        }
+        if (disk.all || !own.isEmpty()) {
+          own.forEach(each -> listed.put(each.snapshot.id(), each));
+          byDisk.put(disk, own);
         }
       }
       List<ReplicaDisk> disks = new ArrayList<>();
-      for (Source source : sources.run()) {
-        List<SnapshotView> own =
-            listed.values().stream()
-                .filter(each -> each.disk.found.disk().id().equals(source.found.disk().id()))
-                .map(Listed::view)
-                .toList();
-        if (source.all || !own.isEmpty()) {
-          disks.add(disk(source, own, listed.keySet(), origins));
-        }
-      }
+      byDisk.forEach((disk, own) -> disks.add(disk(disk, own, listed.keySet())));
       Map<UUID, SavedVmState> states = new HashMap<>();
       List<ReplicaState> offers = states(listed, states);
       index = new Index(listed, states);
@@ -125,32 +127,77 @@ final class LocalReader implements ReplicaReader {
     });
   }
 
-  private ReplicaDisk disk(
-      Source source, List<SnapshotView> own, Set<UUID> listed, Map<UUID, UUID> origins) {
-    Resolver.Found found = source.found;
-    ReplicationState remarks = new ReplicationState(context);
+  /// Reads only headers, so that a listing takes the same time for any disk size. A damaged layer
+  /// is left out with a warning, because a restore may not need it.
+  private List<Listed> storageSnapshots(Source disk) {
+    List<Listed> own = new ArrayList<>();
+    for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.found.disk().id()))) {
+      if (row.kind() != SnapshotKind.STORAGE) {
+        continue;
+      }
+      LayerRow stored = context.read(tx -> Layers.require(tx, row.layer()));
+      try (Qcow2Layer layer = LayerFiles.openToLook(disk.found.site().file(stored))) {
+        UUID origin = layer.identity().map(VarveIdentity::origin).orElse(null);
+        if (disk.all || origin != null) {
+          Instant created = Instant.ofEpochMilli(row.createdMillis());
+          RemarkRow remark = remark(disk, row.id());
+          ReplicaSnapshot snapshot =
+              new ReplicaSnapshot(
+                  row.id(),
+                  origin == null ? row.id() : origin,
+                  row.name(),
+                  null,
+                  created,
+                  layer.size(),
+                  remark.description(),
+                  remark.isAutomatic(row.name()));
+          own.add(new Listed(disk, snapshot, row.layer(), null));
+        }
+      } catch (IOException e) {
+        if (disk.all) {
+          throw Problems.of(e);
+        }
+        context.warn("snapshot %s@%s cannot be read".formatted(disk.name, row.name()), e);
+      }
+    }
+    return own;
+  }
+
+  private List<Listed> computeSnapshots(Source disk) throws IOException {
+    List<SnapshotView> views = parts.snapshotViews().list(disk.found);
     Map<String, UUID> byName = new HashMap<>();
-    own.forEach(view -> byName.put(view.name(), view.id()));
-    Map<UUID, UUID> layers = new HashMap<>();
-    context
-        .read(tx -> tx.snapshots(found.disk().id()))
-        .forEach(row -> layers.put(row.id(), row.layer()));
+    views.forEach(view -> byName.put(view.name(), view.id()));
+    List<Listed> own = new ArrayList<>();
+    for (SnapshotView view : views) {
+      if (view.kind() == SnapshotKind.COMPUTE) {
+        RemarkRow remark = remark(disk, view.id());
+        ReplicaSnapshot snapshot =
+            new ReplicaSnapshot(
+                view.id(),
+                view.id(),
+                view.name(),
+                byName.get(view.parent()),
+                view.created(),
+                view.size(),
+                remark.description(),
+                remark.isAutomatic(view.name()));
+        own.add(new Listed(disk, snapshot, null, view));
+      }
+    }
+    return own;
+  }
+
+  private RemarkRow remark(Source disk, UUID snapshot) {
+    return context.read(tx -> RemarkRow.of(tx, disk.found.disk(), snapshot));
+  }
+
+  private ReplicaDisk disk(Source source, List<Listed> own, Set<UUID> listed) {
     List<ReplicaSnapshot> snapshots = new ArrayList<>();
-    UUID current = below(found.disk().activeLayer(), listed);
-    for (SnapshotView view : own) {
-      boolean compute = view.kind() == SnapshotKind.COMPUTE;
-      UUID layer = layers.get(view.id());
-      snapshots.add(
-          new ReplicaSnapshot(
-              view.id(),
-              origins.getOrDefault(view.id(), view.id()),
-              view.name(),
-              compute || layer == null ? byName.get(view.parent()) : below(layer, listed),
-              view.created(),
-              Math.max(0, view.size()),
-              remarks.description(found, view),
-              remarks.isAutomatic(found, view)));
-      current = compute && view.current() ? view.id() : current;
+    UUID current = below(source.found.disk().activeLayer(), listed);
+    for (Listed each : own) {
+      UUID layer = each.layer;
+      snapshots.add(layer == null ? each.snapshot : each.snapshot.withParent(below(layer, listed)));
+      current = each.compute != null && each.compute.current() ? each.snapshot.id() : current;
     }
     ReplicaRow row = source.row;
     SourceId sender = row == null ? null : row.source();
@@ -228,8 +275,8 @@ final class LocalReader implements ReplicaReader {
   /// The current address of a listed snapshot, which may have been renamed or deleted since.
   private DiskAddress address(UUID id) {
     Listed listed = find(id, Index::snapshots);
-    if (listed.view.kind() == SnapshotKind.COMPUTE) {
-      return SourceHistory.address(listed.view);
+    if (listed.compute != null) {
+      return SourceHistory.address(listed.compute);
     }
     Resolver.Found found = listed.disk.found;
     SnapshotRow row =

@@ -14,8 +14,8 @@ import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.verb.MakeDisk;
 import io.varve.engine.replica.SnapshotChanges;
-import io.varve.image.CorruptImageException;
 import io.varve.image.GuestOffset;
+import io.varve.image.ImageException;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.diff.DiffApplier;
@@ -117,8 +117,11 @@ final class PartialLayer {
             ? stored
             : null;
       }
-    } catch (IllegalArgumentException | IllegalStateException | CorruptImageException e) {
-      context.warn("a damaged partial transfer starts again", e);
+    } catch (IllegalArgumentException | IllegalStateException | ImageException _) {
+      context
+          .config()
+          .progress()
+          .warning(file + " or its checkpoint is damaged; the transfer starts again");
       return null;
     }
   }
@@ -128,7 +131,11 @@ final class PartialLayer {
   /// @param below the layers that it is backed by, which stay open
   /// @param hideBelow the changes are those of a whole disk
   Path fill(
-      Qcow2CreateOptions options, List<Layer> below, boolean hideBelow, SnapshotChanges changes)
+      Qcow2CreateOptions options,
+      List<Layer> below,
+      boolean hideBelow,
+      SnapshotChanges changes,
+      Progress progress)
       throws IOException {
     boolean fresh = checkpoint.offset == 0;
     if (fresh) {
@@ -144,7 +151,7 @@ final class PartialLayer {
       storage.passCache();
       List<Layer> layers = new ArrayList<>(List.of(top));
       layers.addAll(below);
-      Writer writer = new Writer(Chain.of(layers), changes.summary().dataBytes());
+      Writer writer = new Writer(Chain.of(layers), changes.summary().dataBytes(), progress);
       if (fresh && hideBelow) {
         DiffApplier.zero(writer.chain, 0, writer.chain.size());
       }
@@ -172,12 +179,13 @@ final class PartialLayer {
   private final class Writer implements DiffReader.Receiver {
     private final Chain chain;
     private final long announced;
-    private final Progress progress = context.progress("receive");
+    private final Progress progress;
     private long offset = checkpoint.offset;
     private long dataBytes = checkpoint.dataBytes;
     private long sinceSpaceCheck;
 
-    private Writer(Chain chain, long announced) {
+    private Writer(Chain chain, long announced, Progress progress) {
+      this.progress = progress;
       this.chain = chain;
       this.announced = announced;
     }

@@ -44,7 +44,8 @@ final class Receiver {
     this.parts = pool.parts();
     this.context = parts.context();
     this.site = pool.site();
-    this.intake = new SnapshotIntake(parts, site);
+    // The sender shows the progress.
+    this.intake = new SnapshotIntake(parts, site, (_, _) -> {});
     this.wire = wire;
   }
 

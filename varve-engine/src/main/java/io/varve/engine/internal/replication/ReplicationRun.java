@@ -244,7 +244,7 @@ final class ReplicationRun implements Copies.Run {
       }
       Boolean chosen = memory;
       if (chosen != null) {
-        each((_, transfer) -> transfer.setMemory(chosen));
+        transfers.values().forEach(transfer -> transfer.setMemory(chosen));
       }
       StateTransfer states =
           new StateTransfer(

@@ -184,13 +184,10 @@ final class ReplicationState {
 
   /// True for a snapshot that no user took.
   boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
-    return isScheduled(disk, snapshot) || !temporary(disk, List.of(snapshot)).isEmpty();
+    return context.read(tx -> remark(tx, disk, snapshot)).isAutomatic(snapshot.name());
   }
 
   private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, SnapshotView snapshot) {
-    return RemarkRow.ROWS
-        .in(tx, disk.disk().pool())
-        .get(snapshot.id())
-        .orElse(RemarkRow.empty(snapshot.id(), disk.disk().id()));
+    return RemarkRow.of(tx, disk.disk(), snapshot.id());
   }
 }

@@ -25,6 +25,7 @@ import io.varve.engine.internal.verb.CloneLinked;
 import io.varve.engine.internal.verb.ReceiveSnapshot;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -44,6 +45,7 @@ final class SnapshotIntake {
   private final EngineComponents parts;
   private final Context context;
   private final PoolSite site;
+  private final Progress progress;
 
   /// @param disk its name in the pool
   /// @param parent the snapshot that it is stored on; null to create the disk
@@ -56,7 +58,8 @@ final class SnapshotIntake {
       Instant created,
       PendingRemark remark) {}
 
-  SnapshotIntake(EngineComponents parts, PoolSite site) {
+  SnapshotIntake(EngineComponents parts, PoolSite site, Progress progress) {
+    this.progress = progress;
     this.parts = parts;
     this.context = parts.context();
     this.site = site;
@@ -143,7 +146,8 @@ final class SnapshotIntake {
               plan.header(context.now()),
               base == null ? List.of() : base.chain().layers(),
               base != null && summary.baseSize() == 0,
-              changes);
+              changes,
+              progress);
       parts.receive().receiveFilled(plan, filled, tx -> requireFree(tx, plan));
       partial.forget();
     }

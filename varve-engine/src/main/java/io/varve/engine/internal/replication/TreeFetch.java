@@ -54,7 +54,7 @@ public final class TreeFetch {
     this.services = services;
     this.source = source;
     this.site = site;
-    this.intake = new SnapshotIntake(parts, site);
+    this.intake = new SnapshotIntake(parts, site, context.progress("receive"));
   }
 
   /// Orders snapshots so that each follows its parent. A cycle from a peer is cut anywhere.
@@ -142,15 +142,13 @@ public final class TreeFetch {
     boolean related = false;
     for (UUID id : owners.keySet()) {
       SnapshotRow row = existing.received().get(Objects.requireNonNull(snapshots.get(id)).origin());
-      if (row != null) {
-        // A new clone has only the snapshots of its original.
-        related |=
-            target.equals(owners.get(id)) == existing.owns(row)
-                && (existing.owns(row) || !existing.hasSnapshots());
-        if (target.equals(owners.get(id)) && existing.owns(row)) {
-          copies.put(id, row);
-        }
+      boolean own = target.equals(owners.get(id));
+      if (row != null && own && existing.owns(row)) {
+        copies.put(id, row);
+        related = true;
       }
+      // A new clone has only the snapshots of its original.
+      related |= row != null && !own && !existing.hasSnapshots();
     }
     if (!related || existing.row() != null) {
       throw CloneLinked.diskExists(site, target.to.disk());

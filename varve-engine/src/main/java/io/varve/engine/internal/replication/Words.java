@@ -2,6 +2,7 @@
 package io.varve.engine.internal.replication;
 
 import io.varve.engine.DamagedException;
+import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import java.time.Instant;
 import java.util.List;
@@ -45,8 +46,12 @@ record Words(List<String> all) {
   }
 
   String description(int at) {
-    Names.checkText("description", raw(at));
-    return raw(at);
+    try {
+      Names.checkText("description", raw(at));
+      return raw(at);
+    } catch (InvalidRequestException _) {
+      throw invalid();
+    }
   }
 
   UUID id(int at) {

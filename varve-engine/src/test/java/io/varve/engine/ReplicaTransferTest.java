@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine;
+
+import static io.varve.engine.TestBed.MIB;
+import static io.varve.engine.TestBed.at;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotView;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.UUID;
+import java.util.zip.CRC32C;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// A snapshot is written straight into its layer, and resumes. Nothing invalid becomes a snapshot.
+class ReplicaTransferTest {
+  @TempDir Path root;
+  private TestBed here;
+  private TestBed there;
+  private ReplicaLink link;
+
+  @BeforeEach
+  void open() {
+    here = new TestBed(root.resolve("here")).withPool().withDisk("a", 4L * MIB);
+    there = new TestBed(root.resolve("there")).withPool();
+    link = new ReplicaLink(here, there);
+    change(0, 2 * MIB, "one");
+  }
+
+  @AfterEach
+  void close() {
+    here.close();
+    there.close();
+  }
+
+  private void change(long offset, int length, String snapshot) {
+    byte[] bytes = new byte[length];
+    new Random(snapshot.hashCode()).nextBytes(bytes);
+    here.varve.data().write(at("a"), offset, new ByteArrayInputStream(bytes), length);
+    here.varve.snapshots().create(at("a"), snapshot, SnapshotKindChoice.AUTO);
+  }
+
+  private Path interrupt() {
+    assertThatThrownBy(() -> link.breakingAfter(MIB + 10_000).send("a"))
+        .hasMessageContaining("broke");
+    return TestBed.files(there.folder.resolve("receiving")).stream()
+        .filter(file -> file.toString().endsWith(".qcow2"))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private void assertComplete() {
+    assertThat(Arrays.mismatch(there.readAll("a"), here.readAll("a"))).isEqualTo(-1);
+    assertThat(there.varve.upkeep().doctor(TestBed.POOL, DoctorSpec.LOOK).ailments()).isEmpty();
+  }
+
+  @Test
+  void thePartialFileBecomesTheLayer() throws IOException {
+    Object inode = Files.getAttribute(interrupt(), "unix:ino");
+
+    CopyOutcome rest = link.send("a");
+
+    assertThat(List.of(rest.resumedBytes(), rest.sentBytes())).containsOnly((long) MIB);
+    assertThat(Files.getAttribute(there.varve.snapshots().show(at("a@one")).file(), "unix:ino"))
+        .isEqualTo(inode);
+    assertThat(TestBed.files(there.folder.resolve("receiving"))).isEmpty();
+    assertComplete();
+  }
+
+  @Test
+  void aTransferResumesFromAnOlderCheckpoint() throws IOException {
+    Path checkpoint = Path.of(interrupt().toString().replace(".qcow2", ".checkpoint"));
+    byte[] older = Files.readAllBytes(checkpoint);
+    assertThatThrownBy(() -> link.breakingAfter(MIB / 2 + 10_000).send("a"))
+        .hasMessageContaining("broke");
+    Files.write(checkpoint, older);
+
+    assertThat(link.send("a").resumedBytes()).isEqualTo(MIB);
+    assertComplete();
+  }
+
+  @Test
+  void aTransferRestartsIfItsRangesHaveChanged() {
+    interrupt();
+    ReplicaLink merged =
+        link.filtered(text -> text.replaceFirst("(\nchanges \\d+ 0 \\d+ )", "$10"));
+
+    assertThat(merged.send("a").resumedBytes()).isZero();
+    assertComplete();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {".qcow2", ".checkpoint"})
+  void aDamagedPartialTransferRestarts(String file) throws IOException {
+    Files.writeString(Path.of(interrupt().toString().replace(".qcow2", file)), "damaged");
+
+    assertThat(link.send("a").resumedBytes()).isZero();
+    assertComplete();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"fill", "overlay", "publish", "commit"})
+  void aReceiverThatDiesIsRecovered(String step) {
+    Varve dying =
+        there.again((verb, at) -> {
+          if (verb.equals("snapshot-receive") && at.equals(step)) {
+            throw new StackOverflowError("killed");
+          }
+        });
+    assertThatThrownBy(() -> link.breakingAfter(1L << 40).receivedBy(dying).send("a"))
+        .hasMessageContaining("broke");
+
+    link.send("a");
+
+    assertThat(there.varve.snapshots().list(at("a")))
+        .extracting(SnapshotView::name)
+        .containsExactly("one");
+    assertComplete();
+  }
+
+  @Test
+  void aFlippedBitIsRefused() {
+    ReplicaLink noisy =
+        link.filtered(text ->
+            text.length() < 100_000 ? text : (char) (text.charAt(0) ^ 1) + text.substring(1));
+
+    assertThatThrownBy(() -> noisy.breakingAfter(1L << 40).send("a"))
+        .hasMessageContaining("checksum");
+    assertThat(there.varve.disks().list(null)).isEmpty();
+  }
+
+  /// @param frames each is a type, an offset and a length
+  @ParameterizedTest
+  @CsvSource({
+    "4096, 512, D:0:512 E:0:1, done",
+    "4096, 512, D:4000:512 E:0:1, expected+a+range",
+    "4096, 512, D:-512:512 E:0:1, expected+a+range",
+    "4096, 512, D:512:256 D:0:256 E:0:2, expected+a+range",
+    "4096, 0, Z:512:9223372036854775807 E:0:1, expected+a+range",
+    "4096, 512, D:0:2000000 E:0:1, a+frame+has",
+    "4096, 512, D:0:1024 E:0:1, more+data",
+    "4096, 1024, D:0:512 E:0:1, less+data",
+    "4096, 512, D:0:512 E:0:2, is+missing",
+    "4097, 0, E:0:0, copy+protocol",
+    "4611686018427387904, 0, E:0:0, refused",
+    "1125899906842624, 1125899906842624, E:0:0, NO_SPACE"
+  })
+  void framesAreValidated(long size, long announced, String frames, String answer)
+      throws IOException {
+    ByteArrayOutputStream request = new ByteArrayOutputStream();
+    UUID id = new UUID(1, 1);
+    request.write(
+        "put a %s%%2F%1$s %1$s - %% one 1 false %% 1\nchanges %d 0 %d 00\n"
+            .formatted(id, size, announced)
+            .getBytes(UTF_8));
+    for (String frame : frames.split(" ", -1)) {
+      String[] fields = frame.split(":", -1);
+      long length = Long.parseLong(fields[2]);
+      ByteBuffer bytes = ByteBuffer.allocate(21 + (fields[0].equals("D") ? (int) length : 0));
+      bytes.put((byte) frame.charAt(0)).putLong(Long.parseLong(fields[1])).putLong(length);
+      CRC32C crc = new CRC32C();
+      crc.update(bytes.array(), 0, bytes.capacity() - 4);
+      request.write(bytes.putInt(bytes.capacity() - 4, (int) crc.getValue()).array());
+    }
+    ByteArrayOutputStream answers = new ByteArrayOutputStream();
+
+    try {
+      there
+          .varve
+          .copies()
+          .receive("p", null, new ByteArrayInputStream(request.toByteArray()), answers);
+    } catch (DamagedException e) {
+      assertThat(e.code()).isEqualTo(ProblemCode.DAMAGED_STREAM);
+    }
+
+    assertThat(answers.toString(UTF_8)).contains(answer);
+    assertThat(there.varve.disks().list(null)).hasSize(answer.equals("done") ? 1 : 0);
+  }
+}
