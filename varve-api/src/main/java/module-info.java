@@ -86,6 +86,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.migration to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.session to
       io.varve.cli,
       io.varve.server;

@@ -23,6 +23,7 @@ import io.varve.server.http.HttpLimits;
 import io.varve.server.http.HttpListener;
 import io.varve.server.http.ListeningSocket;
 import io.varve.server.metrics.MetricsPage;
+import io.varve.server.migration.MigrationService;
 import io.varve.server.request.TrackedRequests;
 import io.varve.server.takeover.TakeoverService;
 import io.varve.server.tls.SelfSignedCertificate;
@@ -89,12 +90,14 @@ final class ApiServer implements Closeable {
     Dispatcher dispatcher =
         new Dispatcher(
             new Dispatcher.Environment(
-                () -> varve, options.home(), clock, System.getenv(), membership));
+                () -> varve, options.home(), clock, options.environment(), membership));
     TrackedRequests requests =
         new TrackedRequests(dispatcher, options.home(), clock, options.log());
     tracked = requests;
     WriterHandlers.register(dispatcher.handlers(), disks.writer());
     requests.register(dispatcher.handlers());
+    MigrationService.register(
+        varve, disks, dispatcher, options.folder(), options.environment(), options.log());
     TakeoverService.register(varve, dispatcher, options.log());
     membership.register(dispatcher.handlers());
     dispatcher

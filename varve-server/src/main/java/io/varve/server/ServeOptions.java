@@ -4,6 +4,7 @@ package io.varve.server;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param words disks, pools and patterns to export in addition to those exported before
 /// @param clock for timeouts, token expiry and audit records
 /// @param https null for no network access
+/// @param environment the server's environment variables
 public record ServeOptions(
     Path folder,
     Path home,
@@ -23,7 +25,18 @@ public record ServeOptions(
     Consumer<String> log,
     List<String> words,
     InstantSource clock,
-    @Nullable HttpsOptions https) {
+    @Nullable HttpsOptions https,
+    Map<String, String> environment) {
+  public ServeOptions(
+      Path folder,
+      Path home,
+      @Nullable String group,
+      Consumer<String> log,
+      List<String> words,
+      InstantSource clock,
+      @Nullable HttpsOptions https) {
+    this(folder, home, group, log, words, clock, https, System.getenv());
+  }
 
   public ServeOptions(
       Path folder,

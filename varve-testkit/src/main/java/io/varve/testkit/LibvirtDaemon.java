@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -70,7 +71,9 @@ public final class LibvirtDaemon implements Closeable {
     Files.writeString(folder.resolve("libvirt/qemu.conf"), "stdio_handler = \"file\"\n");
     Files.writeString(
         folder.resolve("libvirtd.conf"),
-        "unix_sock_dir = \"%s/run\"\nlog_outputs = \"3:file:%s/log\"\n".formatted(folder, folder));
+        "unix_sock_dir = \"%s/run\"\nlog_outputs = \"3:file:%s/log\"\n".formatted(folder, folder)
+            // libvirt migrates only between daemons of different hosts.
+            + "host_uuid = \"%s\"\n".formatted(UUID.randomUUID()));
     try (Stream<Path> files = Files.walk(folder)) {
       for (Path file : files.filter(file -> !Files.isSymbolicLink(file)).toList()) {
         give(file);

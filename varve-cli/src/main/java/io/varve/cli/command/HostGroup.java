@@ -9,5 +9,5 @@ import picocli.CommandLine.Command;
     description = "Moves the disks and VMs of a cluster's host to other hosts.",
     footerHeading = "%nExample:%n",
     footer = "  varve host takeover h1 --restart",
-    subcommands = {HostTakeover.class})
+    subcommands = {HostMaintenanceAction.class, HostTakeover.class})
 final class HostGroup {}

@@ -37,6 +37,7 @@ import picocli.CommandLine.Parameters;
       VmSnapshots.Revert.class,
       VmResume.class,
       VmClone.class,
+      VmMigrate.class,
       VmDelete.class,
     },
     footerHeading = "%nExamples:%n",

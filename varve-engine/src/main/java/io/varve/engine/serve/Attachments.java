@@ -43,7 +43,8 @@ public interface Attachments {
   /// were revoked or deleted meanwhile are skipped.
   List<Attachment> update(List<Attachment> attachments, UnaryOperator<Attachment> change);
 
-  /// Deletes an attachment whose clients have left. A pending reset and a revocation stay.
+  /// Deletes an attachment whose clients have left. It stays while the disk migrates, and so do a
+  /// pending reset and a revocation.
   void release(Attachment attachment);
 
   /// Removes processes from a revoked attachment, and deletes it with the last one.

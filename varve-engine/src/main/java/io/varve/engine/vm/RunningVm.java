@@ -69,6 +69,13 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return null;
   }
 
+  /// Its live migration.
+  ///
+  /// @throws VmException if Varve cannot reach its hypervisor
+  default GuestMigration migration() throws VmException {
+    throw new VmException("the hypervisor of this VM is not known", "");
+  }
+
   /// Its orders for snapshots inside the images of its disks.
   ///
   /// @throws VmException if this kind of VM takes no such orders

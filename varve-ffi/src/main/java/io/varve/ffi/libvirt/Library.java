@@ -100,6 +100,12 @@ import java.util.Optional;
 ///   virDomainBlockJobInfoPtr info, unsigned int flags)`, which returns 0 if there is no job
 /// @param endBlockJob `int virDomainBlockJobAbort(virDomainPtr dom, const char *disk, unsigned int
 ///   flags)`
+/// @param addParameter `int virTypedParamsAddString(virTypedParameterPtr *params, int *nparams, int
+///   *maxparams, const char *name, const char *value)`
+/// @param migrate `int virDomainMigrateToURI3(virDomainPtr domain, const char *dconnuri,
+///   virTypedParameterPtr params, unsigned int nparams, unsigned int flags)`
+/// @param jobInfo `int virDomainGetJobInfo(virDomainPtr domain, virDomainJobInfoPtr info)`
+/// @param abortJob `int virDomainAbortJob(virDomainPtr domain)`
 /// @param free `void free(void *ptr)` of the C library
 record Library(
     MethodHandle errorCode,
@@ -154,6 +160,10 @@ record Library(
     MethodHandle blockCopy,
     MethodHandle blockJob,
     MethodHandle endBlockJob,
+    MethodHandle addParameter,
+    MethodHandle migrate,
+    MethodHandle jobInfo,
+    MethodHandle abortJob,
     MethodHandle free) {
   static final String FILE = "libvirt.so.0";
 
@@ -225,6 +235,11 @@ record Library(
             libvirt, "virDomainBlockCopy", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainGetBlockJobInfo", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainBlockJobAbort", ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virTypedParamsAddString", ADDRESS, ADDRESS, ADDRESS, ADDRESS, ADDRESS),
+        returnsInt(
+            libvirt, "virDomainMigrateToURI3", ADDRESS, ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
+        returnsInt(libvirt, "virDomainGetJobInfo", ADDRESS, ADDRESS),
+        returnsInt(libvirt, "virDomainAbortJob", ADDRESS),
         returnsNothing(Linker.nativeLinker().defaultLookup(), "free", ADDRESS));
   }
 

@@ -171,7 +171,7 @@ public final class LibvirtDomain implements AutoCloseable {
     }
   }
 
-  private LibvirtState state(MemorySegment reason) throws LibvirtException {
+  LibvirtState state(MemorySegment reason) throws LibvirtException {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment state = arena.allocate(JAVA_INT);
@@ -354,6 +354,11 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainGetJobStats`: true while libvirt takes a snapshot or goes back to one, for any
   /// client. A daemon goes on with that after its client has ended.
   public boolean takesSnapshot() throws LibvirtException {
+    return OPERATIONS.contains(jobOperation());
+  }
+
+  /// The `virDomainJobOperation` in progress, or 0.
+  int jobOperation() throws LibvirtException {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment number = arena.allocate(JAVA_INT);
@@ -362,7 +367,7 @@ public final class LibvirtDomain implements AutoCloseable {
       library.number(() -> (int) library.job().invokeExact(domain, number, array, length, 0));
       int count = length.get(JAVA_INT, 0);
       if (count == 0) {
-        return false;
+        return 0;
       }
       MemorySegment parameters = array.get(ADDRESS, 0);
       MemorySegment name = arena.allocateFrom("operation");
@@ -370,14 +375,18 @@ public final class LibvirtDomain implements AutoCloseable {
         int found =
             library.number(
                 () -> (int) library.parameter().invokeExact(parameters, count, name, number));
-        return found > 0 && OPERATIONS.contains(number.get(JAVA_INT, 0));
+        return found > 0 ? number.get(JAVA_INT, 0) : 0;
       } finally {
         library.freeParameters(parameters, count);
       }
     }
   }
 
-  private MemorySegment pointer() {
+  public LibvirtMigration migration() {
+    return new LibvirtMigration(library, this);
+  }
+
+  MemorySegment pointer() {
     if (pointer.address() == 0) {
       throw new IllegalStateException("the domain is closed");
     }

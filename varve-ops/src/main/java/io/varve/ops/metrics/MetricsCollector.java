@@ -16,6 +16,8 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.ops.Addresses;
+import io.varve.engine.shared.Migration;
+import io.varve.engine.shared.Migrations;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -63,6 +65,7 @@ public final class MetricsCollector {
     }
     context.cluster().ifPresent(cluster -> cluster(cluster.recentView()));
     attempt("disks", this::owners);
+    attempt("disks", () -> Migrations.of(varve).list().forEach(this::migration));
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
@@ -75,6 +78,18 @@ public final class MetricsCollector {
       work.run();
     } catch (VarveException e) {
       fail(collector, e.reason());
+    }
+  }
+
+  private void migration(Migration migration) {
+    for (Migration.Disk disk : migration.disks()) {
+      Map<String, String> labels =
+          Map.of(
+              "pool", String.valueOf(disk.address().pool()),
+              "disk", disk.id().toString(),
+              "name", disk.address().toString(),
+              "target", migration.target().name());
+      add(Metric.DISK_MIGRATING, labels, true);
     }
   }
 

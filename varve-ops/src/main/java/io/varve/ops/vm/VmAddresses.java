@@ -14,7 +14,7 @@ public final class VmAddresses {
   private VmAddresses() {}
 
   /// Checks an address from a request, and normalizes the path of its monitor.
-  static String parse(String address) {
+  public static String parse(String address) {
     if (address.indexOf(':') < 0) {
       throw ApiException.usage(
           "'%s' is not a VM address".formatted(address),

@@ -11,6 +11,7 @@ import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
+import io.varve.engine.shared.Migration;
 import io.varve.image.device.DeviceClient;
 import java.io.IOException;
 import java.util.List;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// | revoked for this process, and its writes were lost | a [FailingDevice] |
 /// | revoked for this process | refused, until `attach` finds the disk unchanged |
 /// | reverted, and its guest is not reset yet | a [FailingDevice] |
+/// | migrating to this host, or the client is a QEMU that awaits its guest | an [IncomingDevice] |
 /// | attached to another server | refused |
 /// | otherwise | the disk |
 final class ClientAdmission {
@@ -33,6 +35,7 @@ final class ClientAdmission {
   private final Attachments attachments;
   private final ExportConfig config;
   private final OpenDiskTable table;
+  private final IncomingDisks incoming;
 
   /// Connections that have a [FailingDevice] until their guest is reset.
   private final Set<Waiting> waiting = ConcurrentHashMap.newKeySet();
@@ -40,19 +43,20 @@ final class ClientAdmission {
   /// @param lease distinguishes two uses by one connection
   private record Waiting(String key, DeviceClient client, Object lease) {}
 
-  ClientAdmission(Varve varve, ExportConfig config, OpenDiskTable table) {
+  ClientAdmission(Varve varve, ExportConfig config, OpenDiskTable table, IncomingDisks incoming) {
     this.varve = varve;
     this.host = DiskHost.of(varve);
     this.attachments = host.attachments();
     this.config = config;
     this.table = table;
+    this.incoming = incoming;
   }
 
   /// See [DiskService#connect].
   DeviceLease connect(String export, DeviceClient client) throws IOException {
     DiskAddress name = DiskAddress.parse(export);
     DiskHost.Known known = host.find(name);
-    if (!config.has(known.address())) {
+    if (incoming.migration(known) == null && !config.has(known.address())) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "disk '" + export + "' is not served",
@@ -72,10 +76,15 @@ final class ClientAdmission {
   }
 
   private DeviceLease admit(
-      DiskAddress name, DiskHost.Known known, DeviceClient client, ClientProcess process) {
+      DiskAddress name, DiskHost.Known known, DeviceClient client, ClientProcess process)
+      throws IOException {
     DeviceLease failing = name.snapshot() == null ? check(name, known, client, process) : null;
     if (failing != null) {
       return failing;
+    }
+    Migration migration = name.snapshot() == null ? incoming.route(known, process) : null;
+    if (migration != null) {
+      return incoming.connect(migration, known, client, process);
     }
     OpenDisk disk = table.pin(known, client.protocol(), process);
     try {

@@ -11,6 +11,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.serve.ServerEndpoint;
+import io.varve.engine.shared.Migrations;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.image.device.DeviceClient;
@@ -37,6 +38,8 @@ public final class DiskService implements ServerEndpoint {
   private final DiskHost host;
   private final ExportConfig config;
   private final OpenDiskTable table;
+  private final IncomingDisks incoming;
+  private final OutgoingDisks outgoing;
   private final ClientAdmission admission;
   private final GuestReverts reverts;
   private final AttachmentMonitor monitor;
@@ -90,8 +93,11 @@ public final class DiskService implements ServerEndpoint {
     this.log = settings.log;
     this.host = DiskHost.of(varve);
     this.config = ExportConfig.read(settings.home);
-    this.table = new OpenDiskTable(host, settings.address, settings.clock, log);
-    this.admission = new ClientAdmission(varve, config, table);
+    this.table =
+        new OpenDiskTable(host, Migrations.of(varve), settings.address, settings.clock, log);
+    this.incoming = new IncomingDisks(varve, table, log);
+    this.outgoing = new OutgoingDisks(varve, table, log);
+    this.admission = new ClientAdmission(varve, config, table, incoming);
     this.reverts = new GuestReverts(host, guests, table, admission, paused, settings.socket);
     this.monitor =
         new AttachmentMonitor(
@@ -144,6 +150,16 @@ public final class DiskService implements ServerEndpoint {
   @Override
   public ServingWriter writer() {
     return writer;
+  }
+
+  /// The disks that are migrating to this host.
+  public IncomingDisks incoming() {
+    return incoming;
+  }
+
+  /// The disks that are migrating away.
+  public OutgoingDisks outgoing() {
+    return outgoing;
   }
 
   /// The disks and snapshots that are open.
@@ -264,6 +280,8 @@ public final class DiskService implements ServerEndpoint {
   public void stop(Closeable frontEnds) throws IOException {
     table.beginStop();
     try {
+      incoming.stop();
+      outgoing.stop();
       frontEnds.close();
       Together.each(table.entries(), OpenDisk::finishStop);
       if (table.attachments().isEmpty()) {

@@ -142,6 +142,18 @@ public final class ExportManager implements ExportControl {
     config.add(pool || ExportConfig.isPattern(word) ? word : find(word).address().toString());
   }
 
+  /// Exports a disk that moves to this host, unless an entry covers it already.
+  public void ensure(DiskAddress disk) throws IOException {
+    if (!config.has(disk)) {
+      config.add(disk.toString());
+    }
+  }
+
+  /// Removes the entry of a disk that moves to another host. Its clients stay connected.
+  public void forget(DiskAddress disk) throws IOException {
+    config.remove(disk.toString());
+  }
+
   @Override
   public List<String> detach(String word, boolean force) throws IOException {
     String entry = entry(word);

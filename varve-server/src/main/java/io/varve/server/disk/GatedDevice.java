@@ -6,18 +6,56 @@ import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 
 /// Measures the requests to a disk, and can hold back its changes. Thread-safe.
 final class GatedDevice implements BlockDevice {
+  /// The fence of a device whose clients may write.
+  static final CompletableFuture<Boolean> OPEN = CompletableFuture.completedFuture(false);
+
   private final BlockDevice device;
   private final DiskMeter meter;
-  private final StampedLock gate = new StampedLock();
+  private final StampedLock gate;
+
+  /// See [#fence].
+  private volatile CompletableFuture<Boolean> revoked = OPEN;
 
   GatedDevice(BlockDevice device, DiskMeter meter) {
+    this(device, meter, new StampedLock());
+  }
+
+  private GatedDevice(BlockDevice device, DiskMeter meter, StampedLock gate) {
     this.device = device;
     this.meter = meter;
+    this.gate = gate;
+  }
+
+  /// The same disk for a relay, to which [#hold] applies but [#fence] does not.
+  GatedDevice unfenced() {
+    return new GatedDevice(device, meter, gate);
+  }
+
+  /// Waits for the changes in flight. Later ones wait for the verdict, and fail if it is true.
+  void fence(CompletableFuture<Boolean> verdict) {
+    revoked = verdict;
+    hold().close();
+  }
+
+  /// Admits a change, and returns the stamp of its lock.
+  private long enter() throws IOException {
+    while (true) {
+      long stamp = gate.readLock();
+      CompletableFuture<Boolean> verdict = revoked;
+      if (!verdict.getNow(true)) {
+        return stamp;
+      }
+      gate.unlockRead(stamp);
+      if (verdict.join()) {
+        throw new IOException("the guest has been migrated to another host");
+      }
+    }
   }
 
   /// Blocks changes until it is closed.
@@ -62,7 +100,7 @@ final class GatedDevice implements BlockDevice {
   public void write(long offset, ByteBuffer... sources) throws IOException {
     long start = System.nanoTime();
     long length = length(sources);
-    long stamp = gate.readLock();
+    long stamp = enter();
     try {
       device.write(offset, sources);
     } finally {
@@ -82,7 +120,7 @@ final class GatedDevice implements BlockDevice {
   public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast)
       throws IOException {
     long start = System.nanoTime();
-    long stamp = gate.readLock();
+    long stamp = enter();
     try {
       if (!device.zero(offset, length, mayUnmap, onlyFast)) {
         return false;
@@ -97,7 +135,7 @@ final class GatedDevice implements BlockDevice {
   @Override
   public void discard(long offset, long length) throws IOException {
     long start = System.nanoTime();
-    long stamp = gate.readLock();
+    long stamp = enter();
     try {
       device.discard(offset, length);
     } finally {

@@ -9,6 +9,7 @@ import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
+import io.varve.engine.shared.Migration;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -92,6 +93,11 @@ final class GuestReverts {
     Attachment row = disk == null ? null : disk.attachment();
     if (disk == null || row == null) {
       throw detached(name);
+    }
+    Migration migration = table.migration(disk.known());
+    if (migration != null) {
+      throw new BusyException(
+          ProblemCode.BUSY, migration.subject() + " is migrating", migration.howToEnd());
     }
     int clients = Math.max(disk.clients(), row.clients().size());
     if (clients > 1) {

@@ -8,10 +8,14 @@ import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.shared.Migration;
+import io.varve.engine.shared.Migrations;
 import java.time.InstantSource;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +26,7 @@ final class OpenDiskTable {
   private static final String DEFAULT_PROTOCOL = "nbd";
 
   private final DiskHost host;
+  private final Migrations migrations;
   private final String server;
   private final InstantSource clock;
   private final Consumer<String> log;
@@ -30,9 +35,15 @@ final class OpenDiskTable {
   private volatile boolean stopping;
 
   /// @param server this server's address
-  OpenDiskTable(DiskHost host, String server, InstantSource clock, Consumer<String> log) {
+  OpenDiskTable(
+      DiskHost host,
+      Migrations migrations,
+      String server,
+      InstantSource clock,
+      Consumer<String> log) {
     this.log = log;
     this.host = host;
+    this.migrations = migrations;
     this.server = server;
     this.clock = clock;
   }
@@ -48,6 +59,13 @@ final class OpenDiskTable {
         .toList();
   }
 
+  /// The migration of a disk; null if there is none, and for a snapshot.
+  @Nullable Migration migration(DiskHost.Known known) {
+    return known.address().snapshot() == null
+        ? migrations.ofDisk(known.pool(), UUID.fromString(known.key()))
+        : null;
+  }
+
   /// Opens a disk if necessary. The caller must unpin it.
   ///
   /// @param client see [DiskHost.Claim#client]
@@ -59,8 +77,22 @@ final class OpenDiskTable {
         disk.beginStop();
       }
       if (disk.pin(() -> open(known, claim))) {
-        return disk;
+        return fenced(disk);
       }
+    }
+  }
+
+  /// A guest that has moved to another host stays fenced when its disk is opened again.
+  private OpenDisk fenced(OpenDisk pinned) {
+    try {
+      Migration migration = migration(pinned.known());
+      if (migration != null && migration.arrived()) {
+        pinned.device().fence(CompletableFuture.completedFuture(true));
+      }
+      return pinned;
+    } catch (RuntimeException e) {
+      pinned.unpin();
+      throw e;
     }
   }
 

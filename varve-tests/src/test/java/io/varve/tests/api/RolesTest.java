@@ -49,11 +49,15 @@ class RolesTest extends ApiTest {
           takeOverHost showTakeoverPlan
           accessClusterStore createCluster createJoinToken joinCluster leaveCluster markMember
           rebuildCluster removeMember
+          beginMaintenance endMaintenance offerMigration findMigratingGuest discardMigratingGuest
+          completeMigration announceMigration describeMigratingVm confirmArrival
+          unregisterMigratedVm handOverDisks
           """);
   private static final Set<String> OPERATOR =
       words(
           """
           moveDisk moveVm
+          abortMigration finishMigration migrateVm prepareMigration
           attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm

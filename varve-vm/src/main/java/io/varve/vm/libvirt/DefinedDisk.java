@@ -114,6 +114,12 @@ record DefinedDisk(Element element) {
     Xml.remove(driver, "metadata_cache");
   }
 
+  /// Makes a served disk connect to another socket.
+  void useSocket(Path socket) {
+    Xml.descendants(element, "source", "host")
+        .forEach(host -> host.setAttribute("socket", socket.toString()));
+  }
+
   /// libvirt before 9.2 drops that element without an error.
   boolean reconnects() {
     return Xml.child(element, "source")

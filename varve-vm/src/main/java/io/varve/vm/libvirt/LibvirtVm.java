@@ -5,6 +5,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
+import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
@@ -150,6 +151,11 @@ final class LibvirtVm implements RunningVm {
       new Restart(domain, layers).run();
       return true;
     });
+  }
+
+  @Override
+  public GuestMigration migration() {
+    return new DomainMigration(domain, this::answer, this::answerAtLength);
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.SwitchOrder;
@@ -62,9 +63,15 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     return FLAGS | kind | (order.quiesce() ? LibvirtDomain.SNAPSHOT_QUIESCE : 0);
   }
 
-  private void requirePossible(VmState state) throws VmException {
+  private void requirePossible(VmState state) throws VmException, LibvirtException {
     if (state == VmState.OFF) {
       throw new VmException("'" + domain.name() + "' is not running", "Retry the command.");
+    }
+    // libvirt would wait for the migration, and then take the snapshot of a domain that is off.
+    if (DomainMigration.phase(domain) == GuestPhase.MIGRATING) {
+      throw new VmException(
+          "'" + domain.name() + "' is migrating to another host",
+          "Try again when the migration has finished.");
     }
     if (order.quiesce()) {
       requireRunning(domain, state);

@@ -3,6 +3,7 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
+import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NonFileDisk;
@@ -212,6 +213,11 @@ final class QmpVm implements RunningVm {
                     "Start it with -device virtserialport,name=org.qemu.guest_agent.0 and a"
                         + " chardev, or omit --quiesce."));
     return new GuestFreeze(agent, monitor.patience(), chance);
+  }
+
+  @Override
+  public GuestMigration migration() {
+    return new QmpMigration(monitor);
   }
 
   @Override

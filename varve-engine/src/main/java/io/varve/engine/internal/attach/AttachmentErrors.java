@@ -51,7 +51,10 @@ public final class AttachmentErrors {
         ProblemCode.BUSY,
         "disk '%s' is migrating to host '%s'"
             .formatted(owner.address(), Objects.requireNonNull(owner.target()).name()),
-        "Try again when the migration has finished, or abort it.");
+        owner.vm() == null
+            ? "Try again when the migration has finished."
+            : "Wait for the migration. If it was interrupted, run 'varve vm migrate %s --finish', or: varve vm migrate %s --abort"
+                .formatted(owner.vm(), owner.vm()));
   }
 
   static BusyException ownerChanged(DiskOwner expected) {

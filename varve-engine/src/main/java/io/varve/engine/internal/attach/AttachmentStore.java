@@ -160,6 +160,7 @@ public final class AttachmentStore {
       table
           .get(attachment.epoch())
           .filter(now -> !now.isRevoked() && now.reset() == null)
+          .filter(now -> MigrationRow.current(tx, now.pool(), now.disk()).isEmpty())
           .ifPresent(now -> table.delete(now.epoch()));
     });
   }

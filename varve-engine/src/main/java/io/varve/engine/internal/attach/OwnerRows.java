@@ -168,8 +168,7 @@ public final class OwnerRows {
             .toList());
   }
 
-  private DiskOwner claim(
-      CatalogTx tx, UUID pool, UUID disk, @Nullable String vm, @Nullable Host target) {
+  DiskOwner claim(CatalogTx tx, UUID pool, UUID disk, @Nullable String vm, @Nullable Host target) {
     DiskOwner now = of(tx, pool, disk).filter(DiskOwner::isExclusive).orElse(null);
     if (now == null) {
       State state = target == null ? State.OPEN : State.MOVING;

@@ -100,6 +100,7 @@ public final class OperationRunner {
                       attached.requireThisHost(found);
                     }
                     journal.recover(site, family, Set.of(found.disk().id()));
+                    definitions.requireNotMigrating(List.of(found));
                     return inFamily(family, resolver.again(found.disk().id(), address), verb);
                   }
                 });
@@ -150,6 +151,16 @@ public final class OperationRunner {
   /// Runs a verb alone on these disks and on all that share layers with them. The locks are taken
   /// in the order of the families' ids, so that two such verbs never wait for each other.
   public <T> T onDisks(List<DiskAddress> addresses, OnDisks<T> verb) {
+    return onMigratingDisks(
+        addresses,
+        found -> {
+          definitions.requireNotMigrating(found);
+          return verb.run(found);
+        });
+  }
+
+  /// Like [#onDisks], but also while another program migrates their VM.
+  public <T> T onMigratingDisks(List<DiskAddress> addresses, OnDisks<T> verb) {
     return asOneLook(() -> {
       while (true) {
         List<Resolver.Found> disks = present(addresses);

@@ -26,6 +26,8 @@ import io.varve.engine.internal.replication.CopiesImpl;
 import io.varve.engine.internal.schedule.SchedulesImpl;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
+import io.varve.engine.shared.Guests;
+import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
@@ -35,7 +37,12 @@ import java.util.Set;
 
 /// The engine behind the facade.
 public final class Engine
-    implements Varve, EngineViews, DiskHost.Provider, GuestHost.Provider, SharedPools.Provider {
+    implements Varve,
+        EngineViews,
+        DiskHost.Provider,
+        GuestHost.Provider,
+        SharedPools.Provider,
+        Migrations.Provider {
   private final EngineComponents parts;
   private final boolean isView;
   private final Pools pools;
@@ -191,6 +198,16 @@ public final class Engine
   @Override
   public Owners owners() {
     return owners;
+  }
+
+  @Override
+  public Migrations migrations() {
+    return new MigrationsImpl(parts);
+  }
+
+  @Override
+  public Guests migratingGuests() {
+    return new GuestsImpl(parts);
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -32,6 +33,10 @@ public final class ChainRefresh {
   ///
   /// @throws io.varve.engine.BusyException if a VM might not start afterwards
   public void prepare(PoolSite site, UUID family) throws IOException {
+    definitions.requireNotMigrating(
+        context.read(tx -> tx.disksOfFamily(family)).stream()
+            .map(disk -> new Resolver.Found(site, disk))
+            .toList());
     definitions.dropBackingFiles(site, family);
   }
 

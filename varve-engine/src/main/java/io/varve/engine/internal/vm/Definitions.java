@@ -49,6 +49,11 @@ public final class Definitions {
     this.files = new OwnFiles(context);
   }
 
+  /// See [MigrationGuard#requireNotMigrating].
+  public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
+    new MigrationGuard(context, runners).requireNotMigrating(disks);
+  }
+
   private interface Visitor {
     void visit(Runner vm) throws IOException;
   }

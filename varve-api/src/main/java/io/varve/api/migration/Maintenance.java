@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.migration;
+
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("The maintenance state of a host.")
+public record Maintenance(
+    String host,
+    boolean maintenance,
+    List<MigratedVm> migrated,
+    @Doc("VMs that are off. They stay registered on the host.") List<String> stopped) {}

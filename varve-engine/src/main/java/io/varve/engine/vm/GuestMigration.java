@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.vm;
+
+/// Observes and controls the live migration of a guest. Failures and threads are as in
+/// [DiskWriter]; use a second connection during [#send].
+public interface GuestMigration {
+  GuestPhase phase() throws VmException;
+
+  /// Aborts an outgoing migration, without waiting for it to end.
+  void cancel() throws VmException;
+
+  /// Moves the guest and its definition to another host, and returns when it runs there. After a
+  /// failure the guest may be on either host.
+  default void send(MigrationTransfer transfer) throws VmException {
+    throw new VmException("this kind of VM is migrated by the program that started it", "");
+  }
+
+  /// Bytes of memory that an outgoing migration has sent, and that it still has to send.
+  record Progress(long done, long remaining) {}
+
+  default Progress progress() throws VmException {
+    return new Progress(0, 0);
+  }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.migration;
+
+import io.varve.engine.Varve;
+import io.varve.engine.shared.Guests;
+import io.varve.engine.shared.Migrations;
+import io.varve.engine.shared.Owners;
+import io.varve.server.disk.DiskService;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/// What both sides of a migration work with.
+///
+/// @param socket where this server's NBD clients connect
+/// @param environment the server's environment variables
+record MigrationParts(
+    Varve varve,
+    DiskService disks,
+    Peers peers,
+    Path socket,
+    Map<String, String> environment,
+    Consumer<String> log) {
+
+  Migrations migrations() {
+    return Migrations.of(varve);
+  }
+
+  Guests guests() {
+    return Guests.of(varve);
+  }
+
+  Owners owners() {
+    return Owners.of(varve);
+  }
+
+  Path socketFolder() {
+    return Objects.requireNonNull(socket.getParent());
+  }
+}
