@@ -39,6 +39,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
@@ -79,7 +80,12 @@ public final class ClusterBed implements AutoCloseable {
 
   /// Starts the server of a new host, which is in no cluster.
   public Node add() throws IOException {
-    Node node = new Node("h" + (nodes.size() + 1));
+    return add(System.getenv());
+  }
+
+  /// The same, with other environment variables for its server.
+  public Node add(Map<String, String> environment) throws IOException {
+    Node node = new Node("h" + (nodes.size() + 1), environment);
     nodes.add(node);
     node.start();
     return node;
@@ -118,11 +124,13 @@ public final class ClusterBed implements AutoCloseable {
     public final Path home;
     public final Path sockets;
     final int port;
+    private final Map<String, String> environment;
     private final List<Closeable> reservations = new ArrayList<>();
     private Varve engine;
     private DiskServer server;
 
-    private Node(String name) throws IOException {
+    private Node(String name, Map<String, String> environment) throws IOException {
+      this.environment = environment;
       this.name = name;
       this.home = Files.createDirectories(root.resolve(name));
       // The path of a Unix socket must be short.
@@ -138,7 +146,14 @@ public final class ClusterBed implements AutoCloseable {
           DiskServer.start(
               engine,
               new ServeOptions(
-                  sockets, home, null, line -> System.err.println(name + ": " + line)));
+                  sockets,
+                  home,
+                  null,
+                  line -> System.err.println(name + ": " + line),
+                  List.of(),
+                  InstantSource.system(),
+                  null,
+                  environment));
     }
 
     /// Stops the server. etcd keeps running, and the lease expires after five seconds.

@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.shared.Migrations;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.BackingReference;
@@ -42,7 +43,12 @@ class LayerSwitcherTest {
     try (Varve varve = Varve.open(EngineConfig.of(folder, new MemoryCatalog()))) {
       varve.pools().create(PoolSpec.virtual("p", folder.resolve("p")));
       OpenDiskTable disks =
-          new OpenDiskTable(DiskHost.of(varve), "serve:test", InstantSource.system(), _ -> {});
+          new OpenDiskTable(
+              DiskHost.of(varve),
+              Migrations.of(varve),
+              "serve:test",
+              InstantSource.system(),
+              _ -> {});
       NewLayer a = prepare(varve, disks, "a");
       NewLayer b = prepare(varve, disks, "b");
       NewLayer c = prepare(varve, disks, "c");
