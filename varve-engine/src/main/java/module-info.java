@@ -15,6 +15,9 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server,
       io.varve.vm;
+  exports io.varve.engine.integrity to
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.engine.model;
   exports io.varve.engine.policy;
   exports io.varve.engine.internal.host to

@@ -75,6 +75,7 @@ class LayeringTest {
           ".job",
           ".open",
           ".space",
+          ".integrity",
           ".merge",
           ".verb",
           ".relocate",

@@ -57,5 +57,8 @@ public enum FindingKind {
   AWAITS_SERVER,
   /// A VM's definition names a frozen or missing layer, or cannot be read.
   CLUSTER,
-  VM_DEFINITION
+  VM_DEFINITION,
+  VM_DEFINITION,
+  /// A frozen layer or a file of a VM state does not match its checksums.
+  CHECKSUM
 }

@@ -80,7 +80,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// A disk that a VM is waiting for, or whose unflushed writes are not replayed yet.
     AWAITS_SERVER,
     /// The definition or managed save of a VM names a frozen or missing layer, or cannot be read.
-    VM_DEFINITION
+    VM_DEFINITION,
+    /// A frozen layer or a file of a VM state does not match its checksums.
+    CHECKSUM
   }
 
   /// How many are left that [DoctorSpec#fix()] would mend.

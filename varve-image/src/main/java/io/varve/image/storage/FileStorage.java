@@ -209,6 +209,11 @@ public final class FileStorage implements Storage {
     return locks.doneElsewhere(permission);
   }
 
+  /// Removes the file's clean pages from the page cache, so that the next reads go to the device.
+  public void dropCache() throws IOException {
+    advise(Advice.DONT_NEED);
+  }
+
   /// Tells the kernel to expect reads all over the file: no read-ahead, and no large folios in the
   /// page cache, which make small random writes many times slower. Reads then leave the access time
   /// alone, where the file is the caller's: the kernel would compare it at each of them.

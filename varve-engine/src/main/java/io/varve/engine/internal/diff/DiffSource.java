@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -82,6 +83,13 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   public DiffSource asDisks(boolean fromIsDisk, boolean toIsDisk) {
     return new DiffSource(
         from != null && fromIsDisk ? from.asDisk() : from, toIsDisk ? to.asDisk() : to, sides);
+  }
+
+  /// @throws io.varve.engine.DamagedException if the difference includes data that is known to be
+  ///   damaged
+  public void requireUndamaged(Context context) throws IOException {
+    UUID base = from == null ? null : from.layers.getFirst();
+    new KnownDamage(context).requireNone(to.found.site(), to.layers.getFirst(), base);
   }
 
   private static void closeAfter(State state, RuntimeException e) {

@@ -4,8 +4,12 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.integrity.ScrubPass;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -44,6 +48,7 @@ public final class Doctor {
           PoolSite.LAYERS,
           StateFolder.NAME,
           PoolSite.INDEX,
+          PoolSite.CHECKSUMS,
           PoolSite.WORK,
           RenameMarkers.FOLDER,
           PoolSite.RECEIVING,
@@ -107,6 +112,7 @@ public final class Doctor {
         "rescan the pool, which rebuilds the metadata from the files",
         () -> new Rescan(parts).runAll(site));
     depth();
+    checksums();
     AttachmentDoctor.run(parts.context(), site, found);
     new VmDoctor(parts, site, found).run();
     return new DoctorReport(site.row().name(), layers, List.copyOf(found.all()));
@@ -149,6 +155,22 @@ public final class Doctor {
         .locks()
         .withAnyFence(
             site, fence -> fence.write(site.root().resolve(PoolFile.FILE_NAME), file.bytes()));
+  }
+
+  /// A deep examination verifies the checksums that exist. It computes no new ones.
+  private void checksums() throws IOException {
+    if (!site.virtual()) {
+      return;
+    }
+    String pool = site.row().name();
+    if (spec.deep()) {
+      for (String skipped : new ScrubPass(parts.context(), site, ScrubSpec.of(pool)).verify()) {
+        found.report(Kind.UNREADABLE, null, skipped, "Try again later: varve scrub " + pool + ".");
+      }
+    }
+    for (Damage damage : new KnownDamage(parts.context()).all(site)) {
+      found.report(Kind.CHECKSUM, damage.file(), damage.summary(), Damage.cure(pool));
+    }
   }
 
   private void depth() {

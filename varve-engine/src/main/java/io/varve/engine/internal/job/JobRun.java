@@ -90,9 +90,14 @@ public final class JobRun {
   /// @throws JobStoppedException if the job was paused or cancelled meanwhile
   public void moved(long bytes) {
     done += bytes;
+    context.config().progress().progress(row.kind(), done, total);
+    read(bytes);
+  }
+
+  /// Like [#moved], for bytes that do not count as progress.
+  public void read(long bytes) {
     uncheckedBytes += bytes;
     rate.add(bytes);
-    context.config().progress().progress(row.kind(), done, total);
     if (uncheckedBytes >= CHECK_BYTES || context.now() - checkedAt >= CHECK_MILLIS) {
       check();
     }

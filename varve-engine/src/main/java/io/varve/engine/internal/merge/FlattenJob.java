@@ -8,6 +8,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
@@ -241,6 +242,7 @@ public final class FlattenJob implements JobKind {
     job.step("move");
     long[] unflushed = {0};
     try {
+      new MergeGuard(context, job).beforeCopy(run.rows());
       merge.run(
           0,
           (bytes, _, _) -> {

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
@@ -271,6 +272,7 @@ public final class MergeJob implements JobKind {
     long[] reached = {work.cursor, 0};
     MergeRoom.Returns returns = new MergeRoom(context, job.site()).returns(run);
     try {
+      new MergeGuard(context, job).beforeMerge(run.rows());
       work.merge.run(
           work.cursor,
           (bytes, _, cursor) -> {

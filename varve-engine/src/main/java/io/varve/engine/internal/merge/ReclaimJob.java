@@ -3,6 +3,7 @@ package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
@@ -102,6 +103,7 @@ public final class ReclaimJob implements JobKind {
         job.step("punch");
         DeletePrecondition.requirePunchable(
             context, job.site(), claims.family.layers(), each.layer());
+        new MergeGuard(context, job).beforeReclaim(claims.family, each);
         changed.add(each.layer().id());
         punch(job, each);
       }

@@ -24,6 +24,7 @@ import java.util.UUID;
 public record PoolSite(PoolRow row) {
   public static final String LAYERS = "layers";
   public static final String INDEX = "index";
+  public static final String CHECKSUMS = "checksums";
   public static final String WORK = "work";
   public static final String RECEIVING = "receiving";
   public static final String SUFFIX = ".qcow2";

@@ -62,6 +62,7 @@ final class DiffsImpl implements Diffs {
       @Nullable DiskAddress from, DiskAddress to, DiffSpec spec, OutputStream out) {
     try (DiffSides sides = DiffSides.open(parts, moments, from, to)) {
       DiffSource source = sides.source();
+      source.requireUndamaged(parts.context());
       DiffTotals totals =
           DiffSender.send(
               source.sides(),

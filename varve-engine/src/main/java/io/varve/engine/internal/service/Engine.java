@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -38,6 +39,7 @@ import java.util.Set;
 /// The engine behind the facade.
 public final class Engine
     implements Varve,
+        Integrity.Provider,
         EngineViews,
         DiskHost.Provider,
         GuestHost.Provider,
@@ -108,6 +110,11 @@ public final class Engine
                 .flatMap(disk -> tx.pool(disk.pool()).stream())
                 .map(PoolRow::name)
                 .toList());
+  }
+
+  @Override
+  public Integrity integrity() {
+    return new IntegrityImpl(parts);
   }
 
   @Override

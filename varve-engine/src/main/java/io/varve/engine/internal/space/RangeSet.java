@@ -2,11 +2,12 @@
 package io.varve.engine.internal.space;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /// Ranges of guest offsets, in ascending order with gaps between them. Immutable.
-final class RangeSet {
-  static final RangeSet NONE = new RangeSet(new long[0]);
-  static final RangeSet ALL = new RangeSet(new long[] {0, Long.MAX_VALUE});
+public final class RangeSet {
+  public static final RangeSet NONE = new RangeSet(new long[0]);
+  public static final RangeSet ALL = new RangeSet(new long[] {0, Long.MAX_VALUE});
 
   /// Starts and ends by turns.
   private final long[] edges;
@@ -17,25 +18,80 @@ final class RangeSet {
 
   /// Where a layer answers for itself.
   static RangeSet of(LayerRuns runs) {
-    long[] edges = new long[runs.count() * 2];
-    int count = 0;
+    Builder ranges = new Builder();
     for (int run = 0; run < runs.count(); run++) {
-      if (count > 0 && edges[count - 1] == runs.start(run)) {
-        count--;
-      } else {
-        edges[count++] = runs.start(run);
-      }
-      edges[count++] = runs.end(run);
+      ranges.add(runs.start(run), runs.end(run));
     }
-    return new RangeSet(Arrays.copyOf(edges, count));
+    return ranges.build();
   }
 
-  RangeSet plus(RangeSet other) {
+  /// Empty unless `end` is after `start`.
+  public static RangeSet of(long start, long end) {
+    return start < end ? new RangeSet(new long[] {start, end}) : NONE;
+  }
+
+  /// Takes ranges in the order of their starts. They may touch or overlap.
+  public static final class Builder {
+    private long[] edges = new long[16];
+    private int count;
+
+    public void add(long start, long end) {
+      if (count > 0 && start <= edges[count - 1]) {
+        edges[count - 1] = Math.max(end, edges[count - 1]);
+      } else if (start < end) {
+        edges = count == edges.length ? Arrays.copyOf(edges, 2 * count) : edges;
+        edges[count++] = start;
+        edges[count++] = end;
+      }
+    }
+
+    public RangeSet build() {
+      return new RangeSet(Arrays.copyOf(edges, count));
+    }
+  }
+
+  /// The intersection.
+  public RangeSet within(RangeSet other) {
+    return without(without(other));
+  }
+
+  /// Widens each range to multiples of `unit`.
+  public RangeSet roundedOut(long unit) {
+    Builder ranges = new Builder();
+    for (int i = 0; i < count(); i++) {
+      ranges.add(start(i) / unit * unit, Math.ceilDiv(end(i), unit) * unit);
+    }
+    return ranges.build();
+  }
+
+  public boolean isEmpty() {
+    return edges.length == 0;
+  }
+
+  public long bytes() {
+    long bytes = 0;
+    for (int i = 0; i < count(); i++) {
+      bytes += end(i) - start(i);
+    }
+    return bytes;
+  }
+
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof RangeSet set && Arrays.equals(edges, set.edges);
+  }
+
+  @Override
+  public int hashCode() {
+    return Arrays.hashCode(edges);
+  }
+
+  public RangeSet plus(RangeSet other) {
     return combine(other, false);
   }
 
   /// What is in this set and not in the other.
-  RangeSet without(RangeSet other) {
+  public RangeSet without(RangeSet other) {
     return combine(other, true);
   }
 
@@ -64,15 +120,15 @@ final class RangeSet {
     return index < edges.length ? edges[index] : Long.MAX_VALUE;
   }
 
-  int count() {
+  public int count() {
     return edges.length / 2;
   }
 
-  long start(int range) {
+  public long start(int range) {
     return edges[2 * range];
   }
 
-  long end(int range) {
+  public long end(int range) {
     return edges[2 * range + 1];
   }
 }

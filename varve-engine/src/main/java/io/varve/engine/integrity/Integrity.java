@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.integrity;
+
+import io.varve.engine.Varve;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Finds and repairs bit rot. Pools on external storage have no checksums. Every method may be
+/// called from any thread and throws [io.varve.engine.VarveException].
+public interface Integrity {
+  /// Implemented by the engine.
+  interface Provider {
+    Integrity integrity();
+  }
+
+  /// @param engine from [Varve#open], or a view
+  static Integrity of(Varve engine) {
+    return ((Provider) engine).integrity();
+  }
+
+  /// Computes the checksums that are missing. It blocks no other operation, and reads nothing if
+  /// none are missing.
+  ScrubResult update(ScrubSpec spec);
+
+  /// Verifies the existing checksums, records the damage, and computes the missing checksums.
+  ScrubResult scrub(ScrubSpec spec);
+
+  /// Replaces the checksums of everything with recorded damage by those of its present data.
+  ///
+  /// @return the damage that was accepted
+  List<Damage> accept(ScrubSpec spec);
+
+  /// What the pool has recorded. Opens images only if there is damage.
+  IntegrityStatus status(String pool);
+
+  /// @param schedule null to remove it
+  void schedule(String pool, @Nullable ScrubSchedule schedule);
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.integrity;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// What to read, and how fast.
+///
+/// @param disk only the layers of this disk and those that back them; null for the whole pool
+/// @param bytesPerSecond 0 for no limit
+/// @param damagedOnly only what has recorded damage
+/// @param olderThan only what was last verified longer ago; null for everything
+/// @param budget no further layer is started after this time; null for no limit
+public record ScrubSpec(
+    String pool,
+    @Nullable String disk,
+    long bytesPerSecond,
+    boolean damagedOnly,
+    @Nullable Duration olderThan,
+    @Nullable Duration budget) {
+  public static ScrubSpec of(String pool) {
+    return new ScrubSpec(pool, null, 0, false, null, null);
+  }
+
+  public ScrubSpec withDisk(@Nullable String name) {
+    return new ScrubSpec(pool, name, bytesPerSecond, damagedOnly, olderThan, budget);
+  }
+
+  public ScrubSpec withRate(long limit) {
+    return new ScrubSpec(pool, disk, limit, damagedOnly, olderThan, budget);
+  }
+
+  public ScrubSpec withDamagedOnly(boolean only) {
+    return new ScrubSpec(pool, disk, bytesPerSecond, only, olderThan, budget);
+  }
+
+  public ScrubSpec withOlderThan(Duration age) {
+    return new ScrubSpec(pool, disk, bytesPerSecond, damagedOnly, age, budget);
+  }
+
+  public ScrubSpec withBudget(Duration time) {
+    return new ScrubSpec(pool, disk, bytesPerSecond, damagedOnly, olderThan, time);
+  }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.model.NodeRole;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/// Finds the snapshots and disks that read a range of a layer.
+final class DamageReach {
+  private DamageReach() {}
+
+  private record Step(LayerRow layer, RangeSet ranges, boolean altered) {}
+
+  /// The ranges that each layer shows, without retired layers, which nobody reads directly.
+  ///
+  /// @param altered a block counts only if the layers above hold no part of it; see [ChecksumRow]
+  static Map<LayerRow, RangeSet> of(
+      PoolSite site, Family family, LayerRow damaged, RangeSet ranges, boolean altered)
+      throws IOException {
+    Map<LayerRow, RangeSet> reached = new LinkedHashMap<>();
+    Deque<Step> work = new ArrayDeque<>(List.of(new Step(damaged, ranges, altered)));
+    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+      while (!work.isEmpty()) {
+        Step step = work.remove();
+        if (step.ranges.isEmpty()) {
+          continue;
+        }
+        boolean retired = step.layer.role() == NodeRole.RETIRED;
+        if (!retired) {
+          reached.put(step.layer, step.ranges);
+        }
+        boolean coarse = step.altered && retired;
+        for (LayerRow child : family.children(step.layer.id())) {
+          work.add(new Step(child, through(reader, child, step.ranges, coarse), coarse));
+        }
+      }
+    }
+    return reached;
+  }
+
+  private static RangeSet through(
+      LayerReader reader, LayerRow child, RangeSet ranges, boolean coarse) throws IOException {
+    try {
+      RangeSet hidden =
+          reader
+              .held(child, ranges, new RangeSet.Builder())
+              .plus(RangeSet.of(reader.layer(child).size(), Long.MAX_VALUE / 2));
+      return ranges.without(coarse ? hidden.roundedOut(Blocks.SIZE) : hidden);
+    } catch (IOException e) {
+      if (coarse) {
+        // Without the child's index, an expected change looks like damage.
+        throw e;
+      }
+      return ranges;
+    }
+  }
+
+  /// The blocks that at least one of the layers shows a part of.
+  static RangeSet blocks(Collection<RangeSet> reached) {
+    return reached.stream().reduce(RangeSet.NONE, RangeSet::plus).roundedOut(Blocks.SIZE);
+  }
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.NodeRole;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/// The damage that verification has recorded, and who is affected by it.
+public final class KnownDamage {
+  private final Context context;
+
+  public KnownDamage(Context context) {
+    this.context = context;
+  }
+
+  /// The damaged layers of a pool.
+  Map<LayerRow, ChecksumRow> layers(PoolSite site) {
+    return context.read(tx -> {
+      Map<LayerRow, ChecksumRow> damaged = new LinkedHashMap<>();
+      for (ChecksumRow row : ChecksumRow.ROWS.in(tx, site.row().id()).list()) {
+        if (row.isDamaged()) {
+          tx.layer(row.layer()).ifPresent(layer -> damaged.put(layer, row));
+        }
+      }
+      return damaged;
+    });
+  }
+
+  /// All damage of a pool.
+  public List<Damage> all(PoolSite site) throws IOException {
+    List<Damage> all = of(site, _ -> true);
+    all.addAll(new StateFileChecksums(context, site).damage());
+    return all;
+  }
+
+  List<Damage> of(PoolSite site, Predicate<LayerRow> which) throws IOException {
+    List<Damage> all = new ArrayList<>();
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+      if (which.test(each.getKey())) {
+        Damage damage = describe(site, each.getKey(), each.getValue());
+        if (!damage.affected().isEmpty()) {
+          all.add(damage);
+        }
+      }
+    }
+    return all;
+  }
+
+  /// The guest ranges that are known to be damaged as a layer shows them. Opens no file if the pool
+  /// has no damage.
+  public RangeSet in(PoolSite site, UUID top) throws IOException {
+    RangeSet ranges = RangeSet.NONE;
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+      ranges = ranges.plus(shown(site, each.getKey(), each.getValue(), top));
+    }
+    return ranges;
+  }
+
+  private RangeSet shown(PoolSite site, LayerRow damaged, ChecksumRow row, UUID top)
+      throws IOException {
+    Family family = context.read(tx -> Family.read(tx, damaged.family()));
+    LayerRow reader = family.layer(top);
+    return reader == null || !family.branch(damaged.id()).contains(top)
+        ? RangeSet.NONE
+        : DamageReach.of(site, family, damaged, row.damaged(), row.altered())
+            .getOrDefault(reader, RangeSet.NONE);
+  }
+
+  /// Refuses to read a range of a layer that is known to be damaged.
+  ///
+  /// @throws DamagedException if it is
+  public void requireNone(PoolSite site, UUID top, RangeSet ranges) throws IOException {
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+      if (!shown(site, each.getKey(), each.getValue(), top).within(ranges).isEmpty()) {
+        throw refusal(site, each.getKey());
+      }
+    }
+  }
+
+  /// Refuses to send the difference between two layers if it includes damaged data.
+  ///
+  /// @param base null if all of `top` is sent
+  /// @throws DamagedException if it does
+  public void requireNone(PoolSite site, UUID top, @Nullable UUID base) throws IOException {
+    if (in(site, top).isEmpty()) {
+      return;
+    }
+    Family family = new LayerVerifier(context).familyOf(top);
+    List<LayerRow> newer = family.chain(top);
+    List<LayerRow> older = base == null ? List.of() : family.chain(base);
+    RangeSet sent = older.isEmpty() ? RangeSet.ALL : RangeSet.NONE;
+    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+      RangeSet damaged = in(site, top);
+      for (LayerRow row : older.isEmpty() ? older : family.layers()) {
+        if (newer.contains(row) != older.contains(row)) {
+          // A damaged index may have lost what its layer held.
+          RangeSet.Builder broken = new RangeSet.Builder();
+          sent =
+              sent.plus(reader.held(row, damaged, broken))
+                  .plus(broken.build())
+                  .plus(RangeSet.of(reader.layer(row).size(), Long.MAX_VALUE))
+                  .plus(
+                      context
+                          .read(tx -> ChecksumRow.of(tx, row))
+                          .map(ChecksumRow::damaged)
+                          .orElse(RangeSet.NONE));
+        }
+      }
+    }
+    requireNone(site, top, sent);
+  }
+
+  DamagedException refusal(PoolSite site, LayerRow layer) throws IOException {
+    ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
+    return new DamagedException(
+        ProblemCode.CORRUPT_IMAGE,
+        "layer %s is damaged%s"
+            .formatted(layer.id(), row == null ? "" : ": " + describe(site, layer, row).summary()),
+        Damage.cure(site.row().name()));
+  }
+
+  private Damage describe(PoolSite site, LayerRow layer, ChecksumRow row) throws IOException {
+    Family family = context.read(tx -> Family.read(tx, layer.family()));
+    Map<LayerRow, RangeSet> reached =
+        DamageReach.of(site, family, layer, row.damaged(), row.altered());
+    if (row.problem() != null) {
+      Set<UUID> branch = family.branch(layer.id());
+      family.layers().stream()
+          .filter(each -> branch.contains(each.id()) && each.role() != NodeRole.RETIRED)
+          .forEach(each -> reached.putIfAbsent(each, RangeSet.NONE));
+    }
+    List<Damage.Affected> affected = new ArrayList<>();
+    reached.forEach((each, ranges) ->
+        affected.add(new Damage.Affected(name(site, family, each), list(ranges))));
+    long blocks = row.damaged().bytes() / Blocks.SIZE;
+    String mismatch =
+        Count.of(blocks, "block")
+            + (blocks == 1 ? " does not match its checksum" : " do not match their checksums");
+    String problem = row.problem();
+    return new Damage(
+        site.file(layer),
+        problem == null ? mismatch : blocks == 0 ? problem : problem + ", and " + mismatch,
+        affected);
+  }
+
+  private String name(PoolSite site, Family family, LayerRow layer) {
+    SnapshotRow snapshot = family.name(layer.id());
+    DiskRow disk = family.disk(snapshot == null ? layer.disk() : snapshot.disk());
+    if (disk == null) {
+      return "a deleted disk of pool " + site.row().name();
+    }
+    String address = site.row().name() + "/" + disk.name();
+    if (layer.role() == NodeRole.DELETED) {
+      return "a deleted snapshot of " + address;
+    }
+    return snapshot == null ? address : address + "@" + snapshot.name();
+  }
+
+  private static List<Damage.Range> list(RangeSet ranges) {
+    return IntStream.range(0, ranges.count())
+        .mapToObj(i -> new Damage.Range(ranges.start(i), ranges.end(i) - ranges.start(i)))
+        .toList();
+  }
+}

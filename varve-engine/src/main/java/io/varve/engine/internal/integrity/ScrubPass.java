@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.CancelledException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.integrity.ScrubResult;
+import io.varve.engine.integrity.ScrubSchedule;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.job.JobRate;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Resolver;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// One pass over a pool or a disk, at a limited rate. A failure skips one file only.
+public final class ScrubPass {
+  private final Context context;
+  private final PoolSite site;
+  private final ScrubSpec spec;
+  private final JobRate rate;
+  private final StateFileChecksums states;
+  private final long began;
+  private final List<String> skipped = new ArrayList<>();
+  private int verified;
+  private int added;
+  private long readBytes;
+  private long totalBytes;
+
+  public ScrubPass(Context context, PoolSite site, ScrubSpec spec) {
+    this.context = context;
+    this.site = site;
+    this.spec = spec;
+    this.states = new StateFileChecksums(context, site);
+    this.began = context.now();
+    this.rate = new JobRate(context.config().clock(), context.config().pause());
+    rate.set(spec.bytesPerSecond());
+  }
+
+  /// See [Integrity#status].
+  public static IntegrityStatus status(Context context, PoolSite site) throws IOException {
+    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, site));
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    List<ChecksumRow> covered =
+        frozen.stream().flatMap(layer -> Stream.ofNullable(rows.get(layer.id()))).toList();
+    return new IntegrityStatus(
+        covered.size(),
+        frozen.size() - covered.size(),
+        covered.stream()
+            .map(row -> Instant.ofEpochMilli(row.verifiedMillis()))
+            .min(Comparator.naturalOrder())
+            .orElse(null),
+        context
+            .read(tx -> ScrubScheduleRow.ROWS.in(tx, site.row().id()).get(ScrubScheduleRow.KEY))
+            .orElse(null),
+        new KnownDamage(context).all(site));
+  }
+
+  /// See [Integrity#schedule].
+  public static void schedule(Context context, PoolSite site, @Nullable ScrubSchedule schedule) {
+    context.write(tx -> {
+      RowTable<ScrubSchedule> rows = ScrubScheduleRow.ROWS.in(tx, site.row().id());
+      if (schedule == null) {
+        rows.delete(ScrubScheduleRow.KEY);
+      } else {
+        rows.put(schedule);
+      }
+    });
+  }
+
+  /// The selected frozen layers, parents first.
+  List<LayerRow> layers() {
+    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, site));
+    String name = spec.disk();
+    if (name == null) {
+      return frozen;
+    }
+    DiskRow disk = new Resolver(context).disk(DiskAddress.disk(site.row().name(), name)).disk();
+    Family family = context.read(tx -> Family.read(tx, disk.family()));
+    Set<UUID> own = new HashSet<>();
+    for (LayerRow top : family.layersOf(disk.id())) {
+      LayerRow at = top;
+      while (at != null && own.add(at.id())) {
+        at = family.layer(at.parent());
+      }
+    }
+    return frozen.stream().filter(layer -> own.contains(layer.id())).toList();
+  }
+
+  private List<StateFileChecksums.StateFile> stateFiles() throws IOException {
+    return spec.disk() == null ? states.files() : List.of();
+  }
+
+  /// See [Integrity#scrub].
+  public ScrubResult scrub() throws IOException {
+    attempt(ChecksumFiles.folder(site), () -> new ChecksumCleanup(context, site).run());
+    verify();
+    return spec.damagedOnly() ? result() : update();
+  }
+
+  /// Verifies the existing checksums. Returns what was skipped, with the reasons.
+  public List<String> verify() throws IOException {
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    List<ChecksumRow> due =
+        layers().stream()
+            .flatMap(layer -> Stream.ofNullable(rows.get(layer.id())))
+            .filter(row -> isDue(row.verifiedMillis(), row.isDamaged()))
+            .sorted(Comparator.comparingLong(ChecksumRow::verifiedMillis))
+            .toList();
+    due.forEach(row -> totalBytes += file(row.layer()).toFile().length());
+    LayerVerifier verifier = new LayerVerifier(context);
+    for (ChecksumRow row : due) {
+      attempt(
+          file(row.layer()),
+          () ->
+              verifier
+                  .verify(site, row.layer(), RangeSet.ALL, this::read)
+                  .ifPresent(_ -> verified++));
+    }
+    for (StateFileChecksums.StateFile file : stateFiles()) {
+      StateFileChecksums.Row row = file.row();
+      if (row != null && isDue(row.verifiedMillis(), row.damaged())) {
+        attempt(
+            file.path(),
+            () -> {
+              states.read(file, row, this::read);
+              verified++;
+            });
+      }
+    }
+    return List.copyOf(skipped);
+  }
+
+  /// A time in the future counts as long ago.
+  private boolean isDue(long verifiedMillis, boolean damaged) {
+    Duration age = spec.olderThan();
+    return (damaged || !spec.damagedOnly())
+        && (age == null || Math.abs(began - verifiedMillis) >= age.toMillis());
+  }
+
+  /// See [Integrity#update].
+  public ScrubResult update() throws IOException {
+    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
+    List<LayerRow> pending = layers().stream().filter(row -> !covered.contains(row.id())).toList();
+    pending.forEach(layer -> totalBytes += site.file(layer).toFile().length());
+    ChecksumBuilder builder = new ChecksumBuilder(context, site);
+    for (LayerRow layer : pending) {
+      attempt(
+          site.file(layer),
+          () -> {
+            String reason = builder.add(layer.id(), null, this::read);
+            if (reason == null) {
+              added++;
+            } else {
+              skipped.add("%s has no checksums yet: %s".formatted(site.file(layer), reason));
+            }
+          });
+    }
+    for (StateFileChecksums.StateFile file : stateFiles()) {
+      if (file.row() == null) {
+        attempt(
+            file.path(),
+            () -> {
+              states.read(file, null, this::read);
+              added++;
+            });
+      }
+    }
+    attempt(ChecksumFiles.folder(site), () -> new ChecksumCleanup(context, site).run());
+    states.cleanUp();
+    return result();
+  }
+
+  /// See [Integrity#accept].
+  public List<Damage> accept() throws IOException {
+    List<Damage> before = damage();
+    LayerVerifier verifier = new LayerVerifier(context);
+    try (PoolLocks.Held held = context.locks().tryJob(site, ChecksumCleanup.LOCK)) {
+      if (held == null) {
+        throw new BusyException(
+            ProblemCode.BUSY, "another process is changing the pool's checksums", "Try again.");
+      }
+      // Flattened clones must stop referring to the checksums that are about to change.
+      new ChecksumCleanup(context, site).run(held.fence());
+      for (LayerRow layer : damagedLayers()) {
+        verifier.locked(
+            site, layer.id(), (family, row, reader) -> replace(held.fence(), family, row, reader));
+        verifier.verify(site, layer.id(), RangeSet.ALL, this::read);
+      }
+    }
+    for (StateFileChecksums.StateFile file : stateFiles()) {
+      if (file.row() != null && file.row().damaged()) {
+        states.read(file, null, this::read);
+      }
+    }
+    Set<Path> left = damage().stream().map(Damage::file).collect(Collectors.toSet());
+    return before.stream().filter(each -> !left.contains(each.file())).toList();
+  }
+
+  private boolean replace(Fence fence, Family family, LayerRow layer, LayerReader reader)
+      throws IOException {
+    ChecksumFiles files = new ChecksumFiles(site);
+    RangeSet recorded;
+    try {
+      recorded = files.recorded(layer);
+    } catch (ChecksumFiles.Invalid _) {
+      recorded = RangeSet.NONE;
+    }
+    files.write(
+        fence,
+        ChecksumBuilder.compute(reader, files, family, layer, recorded, false, this::read)
+            .checksums());
+    return true;
+  }
+
+  /// The selected layers with recorded damage, parents first.
+  List<LayerRow> damagedLayers() {
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    return layers().stream()
+        .filter(layer -> rows.containsKey(layer.id()) && rows.get(layer.id()).isDamaged())
+        .toList();
+  }
+
+  /// The recorded damage of the selection.
+  List<Damage> damage() throws IOException {
+    if (spec.disk() == null) {
+      return new KnownDamage(context).all(site);
+    }
+    Set<UUID> ids = layers().stream().map(LayerRow::id).collect(Collectors.toSet());
+    return new KnownDamage(context).of(site, layer -> ids.contains(layer.id()));
+  }
+
+  private ScrubResult result() throws IOException {
+    return new ScrubResult(verified, added, readBytes, List.copyOf(skipped), damage());
+  }
+
+  private Path file(UUID layer) {
+    return site.file(PoolSite.fileName(layer));
+  }
+
+  void read(long bytes) {
+    readBytes += bytes;
+    rate.add(bytes);
+    context.config().progress().progress("scrub", readBytes, Math.max(readBytes, totalBytes));
+    do {
+      Waits.requireWanted();
+    } while (rate.pauseIfEarly());
+  }
+
+  /// Does nothing once the budget is spent.
+  private void attempt(Path file, Fence.Action work) {
+    Duration budget = spec.budget();
+    if (budget != null && verified + added > 0 && context.now() - began > budget.toMillis()) {
+      return;
+    }
+    try {
+      work.run();
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException e) {
+      skipped.add("%s was not checked: %s".formatted(file, Problems.reason(e)));
+    }
+  }
+}
