@@ -56,6 +56,30 @@ public interface Schedules {
   /// @param dryRun change nothing and tell what would be done
   void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard);
 
+  /// Like [#run(String, boolean, Consumer)], and calls hooks around each snapshot.
+  default void run(
+      @Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
+    throw Unsupported.by(this, "call hooks");
+  }
+
+  /// A snapshot that is due.
+  ///
+  /// @param vm the registered VM that the disks belong to, if any
+  /// @param disks their addresses
+  record Target(@Nullable String vm, List<String> disks, String snapshot) {}
+
+  /// Is called around each scheduled snapshot, while no disk is locked and no guest is frozen. What
+  /// it passes to `failures` is reported as an event.
+  interface Hooks {
+    Hooks NONE = new Hooks() {};
+
+    /// @throws VarveException to skip the snapshot
+    default void before(Target target, Consumer<String> failures) {}
+
+    /// Follows every call of [#before], even one that threw.
+    default void after(Target target, boolean taken, Consumer<String> failures) {}
+  }
+
   /// Notes a line for people on a snapshot; an empty one takes it away.
   void describe(DiskAddress snapshot, String text);
 

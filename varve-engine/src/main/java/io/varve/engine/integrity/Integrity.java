@@ -2,7 +2,6 @@
 package io.varve.engine.integrity;
 
 import io.varve.engine.Varve;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Finds and repairs bit rot. Pools on external storage have no checksums. Every method may be
@@ -26,9 +25,10 @@ public interface Integrity {
   ScrubResult scrub(ScrubSpec spec);
 
   /// Replaces the checksums of everything with recorded damage by those of its present data.
-  ///
-  /// @return the damage that was accepted
-  List<Damage> accept(ScrubSpec spec);
+  RepairResult accept(ScrubSpec spec);
+
+  /// Repairs the layers with recorded damage. It writes only data that matches its checksum.
+  RepairResult repair(ScrubSpec spec, RepairSource source);
 
   /// What the pool has recorded. Opens images only if there is damage.
   IntegrityStatus status(String pool);

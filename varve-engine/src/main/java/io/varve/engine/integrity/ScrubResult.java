@@ -7,7 +7,13 @@ import java.util.List;
 ///
 /// @param verified compared with their checksums, whether they matched or not
 /// @param added got their first checksums, so nothing is known about earlier changes
-/// @param skipped neither; each entry names the file and the reason
+/// @param postponed files that another operation, or damage elsewhere, kept from being read
+/// @param failed files that could not be checked for another reason
 /// @param damage all that is recorded for the selection, including earlier findings
 public record ScrubResult(
-    int verified, int added, long readBytes, List<String> skipped, List<Damage> damage) {}
+    int verified,
+    int added,
+    long readBytes,
+    List<String> postponed,
+    List<String> failed,
+    List<Damage> damage) {}

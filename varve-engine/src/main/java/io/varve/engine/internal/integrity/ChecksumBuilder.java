@@ -11,6 +11,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;

@@ -8,6 +8,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
@@ -215,8 +216,7 @@ public final class LayerVerifier {
   }
 
   /// Leaked clusters are no damage.
-  private static @Nullable String metadata(LayerReader reader, LayerRow row, long size)
-      throws IOException {
+  static @Nullable String metadata(LayerReader reader, LayerRow row, long size) throws IOException {
     try {
       Qcow2Layer layer = reader.layer(row);
       VarveIdentity own = layer.identity().orElse(null);

@@ -10,6 +10,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
@@ -18,11 +19,15 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.image.ImageInUseException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -45,7 +50,8 @@ public final class ScrubPass {
   private final JobRate rate;
   private final StateFileChecksums states;
   private final long began;
-  private final List<String> skipped = new ArrayList<>();
+  private final List<String> postponed = new ArrayList<>();
+  private final List<String> failed = new ArrayList<>();
   private int verified;
   private int added;
   private long readBytes;
@@ -124,6 +130,7 @@ public final class ScrubPass {
 
   /// Verifies the existing checksums. Returns what was skipped, with the reasons.
   public List<String> verify() throws IOException {
+    restoreRows();
     Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
     List<ChecksumRow> due =
         layers().stream()
@@ -152,7 +159,19 @@ public final class ScrubPass {
             });
       }
     }
-    return List.copyOf(skipped);
+    return Stream.concat(failed.stream(), postponed.stream()).toList();
+  }
+
+  /// Checksum files outlive their rows if the metadata is rebuilt.
+  private void restoreRows() {
+    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
+    for (LayerRow layer : layers()) {
+      if (!covered.contains(layer.id()) && Files.exists(new ChecksumFiles(site).file(layer.id()))) {
+        attempt(
+            site.file(layer),
+            () -> new ChecksumBuilder(context, site).add(layer.id(), null, this::read));
+      }
+    }
   }
 
   /// A time in the future counts as long ago.
@@ -176,7 +195,7 @@ public final class ScrubPass {
             if (reason == null) {
               added++;
             } else {
-              skipped.add("%s has no checksums yet: %s".formatted(site.file(layer), reason));
+              postponed.add("%s has no checksums yet: %s".formatted(site.file(layer), reason));
             }
           });
     }
@@ -196,7 +215,7 @@ public final class ScrubPass {
   }
 
   /// See [Integrity#accept].
-  public List<Damage> accept() throws IOException {
+  public RepairResult accept() throws IOException {
     List<Damage> before = damage();
     LayerVerifier verifier = new LayerVerifier(context);
     try (PoolLocks.Held held = context.locks().tryJob(site, ChecksumCleanup.LOCK)) {
@@ -207,9 +226,15 @@ public final class ScrubPass {
       // Flattened clones must stop referring to the checksums that are about to change.
       new ChecksumCleanup(context, site).run(held.fence());
       for (LayerRow layer : damagedLayers()) {
-        verifier.locked(
-            site, layer.id(), (family, row, reader) -> replace(held.fence(), family, row, reader));
-        verifier.verify(site, layer.id(), RangeSet.ALL, this::read);
+        try {
+          verifier.locked(
+              site,
+              layer.id(),
+              (family, row, reader) -> replace(held.fence(), family, row, reader));
+          verifier.verify(site, layer.id(), RangeSet.ALL, this::read);
+        } catch (IOException e) {
+          failed.add("%s got no new checksums: %s".formatted(site.file(layer), Problems.reason(e)));
+        }
       }
     }
     for (StateFileChecksums.StateFile file : stateFiles()) {
@@ -217,7 +242,12 @@ public final class ScrubPass {
         states.read(file, null, this::read);
       }
     }
-    Set<Path> left = damage().stream().map(Damage::file).collect(Collectors.toSet());
+    List<Damage> remaining = damage();
+    return new RepairResult(without(before, remaining), remaining, List.copyOf(failed));
+  }
+
+  static List<Damage> without(List<Damage> before, List<Damage> remaining) {
+    Set<Path> left = remaining.stream().map(Damage::file).collect(Collectors.toSet());
     return before.stream().filter(each -> !left.contains(each.file())).toList();
   }
 
@@ -255,7 +285,8 @@ public final class ScrubPass {
   }
 
   private ScrubResult result() throws IOException {
-    return new ScrubResult(verified, added, readBytes, List.copyOf(skipped), damage());
+    return new ScrubResult(
+        verified, added, readBytes, List.copyOf(postponed), List.copyOf(failed), damage());
   }
 
   private Path file(UUID layer) {
@@ -265,7 +296,7 @@ public final class ScrubPass {
   void read(long bytes) {
     readBytes += bytes;
     rate.add(bytes);
-    context.config().progress().progress("scrub", readBytes, Math.max(readBytes, totalBytes));
+    context.config().progress().progress("checksums", readBytes, Math.max(readBytes, totalBytes));
     do {
       Waits.requireWanted();
     } while (rate.pauseIfEarly());
@@ -282,7 +313,8 @@ public final class ScrubPass {
     } catch (CancelledException e) {
       throw e;
     } catch (IOException | VarveException e) {
-      skipped.add("%s was not checked: %s".formatted(file, Problems.reason(e)));
+      boolean busy = e instanceof BusyException || e instanceof ImageInUseException;
+      (busy ? postponed : failed).add("%s was not checked: %s".formatted(file, Problems.reason(e)));
     }
   }
 }

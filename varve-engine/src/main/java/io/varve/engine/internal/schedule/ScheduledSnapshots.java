@@ -5,6 +5,7 @@ import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
@@ -100,6 +101,14 @@ final class ScheduledSnapshots {
       return units.size() > 1 || units.getFirst().isVm() ? units.getFirst().vm() : null;
     }
 
+    Schedules.Target target() {
+      VmView vm = units.getFirst().vm();
+      return new Schedules.Target(
+          vm == null ? null : vm.name(),
+          disks.stream().map(Resolver.Found::address).toList(),
+          name);
+    }
+
     String label() {
       VmView vm = vm();
       return vm == null ? disks.getFirst().address() : "VM " + vm.name();
@@ -120,7 +129,8 @@ final class ScheduledSnapshots {
                   Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
               unchanged.addAll(batch.disks);
             } else {
-              take(batch, remark(batch, now));
+              events.withHooks(
+                  batch.label(), batch.target(), () -> take(batch, remark(batch, now)));
             }
           });
     }

@@ -211,10 +211,15 @@ public final class SchedulesImpl implements Schedules {
 
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard) {
+    run(pool, dryRun, heard, Hooks.NONE);
+  }
+
+  @Override
+  public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
     Problems.guard(() -> {
       PoolSite only = pool == null ? null : resolver.pool(pool);
 
-      new UpkeepRun(context, services, vms, new UpkeepReporter(heard), dryRun).run(only);
+      new UpkeepRun(context, services, vms, new UpkeepReporter(heard, hooks), dryRun).run(only);
       return true;
     });
   }

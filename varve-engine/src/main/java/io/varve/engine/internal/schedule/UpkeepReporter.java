@@ -2,6 +2,7 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.CancelledException;
+import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -18,14 +19,29 @@ import java.util.function.Consumer;
 /// Reports what upkeep does to a listener. For one thread.
 final class UpkeepReporter {
   private final Consumer<UpkeepEvent> listener;
+  private final Schedules.Hooks hooks;
 
   /// The origin of the events of the running step.
   private List<ScheduleSubject> schedules = List.of();
 
   private List<String> pools = List.of();
 
-  UpkeepReporter(Consumer<UpkeepEvent> listener) {
+  UpkeepReporter(Consumer<UpkeepEvent> listener, Schedules.Hooks hooks) {
     this.listener = listener;
+    this.hooks = hooks;
+  }
+
+  /// Takes a snapshot between its hooks.
+  void withHooks(String subject, Schedules.Target target, Runnable snapshot) {
+    Consumer<String> failures = text -> failed(subject, text, "");
+    boolean taken = false;
+    try {
+      hooks.before(target, failures);
+      snapshot.run();
+      taken = true;
+    } finally {
+      hooks.after(target, taken, failures);
+    }
   }
 
   private void report(

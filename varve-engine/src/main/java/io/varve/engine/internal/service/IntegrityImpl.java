@@ -3,17 +3,19 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.integrity.RepairResult;
+import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.integrity.LayerRepair;
 import io.varve.engine.internal.integrity.ScrubPass;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
 import java.io.IOException;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Checksums and scrubs.
@@ -35,8 +37,14 @@ final class IntegrityImpl implements Integrity {
   }
 
   @Override
-  public List<Damage> accept(ScrubSpec spec) {
+  public RepairResult accept(ScrubSpec spec) {
     return Problems.guard(() -> pass(spec).accept());
+  }
+
+  @Override
+  public RepairResult repair(ScrubSpec spec, RepairSource source) {
+    return Problems.guard(
+        () -> new LayerRepair(parts.context(), writable(spec.pool()), spec, source).run());
   }
 
   @Override

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.CancelledException;
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.RepairResult;
+import io.varve.engine.integrity.RepairSource;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.Family;
+import io.varve.engine.model.Count;
+import io.varve.image.ExtentKind;
+import io.varve.image.GuestOffset;
+import io.varve.image.LayerExtent;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Repairs the damaged layers of a pass, parents first.
+///
+/// If the layer's metadata is sound, the right bytes are written over the wrong ones. No table
+/// changes, so running VMs keep reading, and an interrupted write leaves a block that is still
+/// recorded as damaged. Otherwise [LayerRebuild] writes a new file.
+public final class LayerRepair {
+  private final Context context;
+  private final PoolSite site;
+  private final ScrubPass pass;
+  private final RepairSource source;
+  private final LayerVerifier verifier;
+
+  public LayerRepair(Context context, PoolSite site, ScrubSpec spec, RepairSource source) {
+    this.context = context;
+    this.site = site;
+    this.pass = new ScrubPass(context, site, spec);
+    this.source = source;
+    this.verifier = new LayerVerifier(context);
+  }
+
+  /// See [Integrity#repair].
+  public RepairResult run() throws IOException {
+    List<Damage> before = pass.damage();
+    List<String> obstacles = new ArrayList<>();
+    for (LayerRow layer : pass.damagedLayers()) {
+      try {
+        repair(layer);
+      } catch (CancelledException e) {
+        throw e;
+      } catch (IOException | VarveException e) {
+        VarveException why = Problems.of(e);
+        obstacles.add(
+            "%s was not repaired: %s. %s"
+                .formatted(site.file(layer), why.reason(), why.cure())
+                .strip());
+      }
+    }
+    List<Damage> remaining = pass.damage();
+    return new RepairResult(ScrubPass.without(before, remaining), remaining, obstacles);
+  }
+
+  private void repair(LayerRow layer) throws IOException {
+    try {
+      new ChecksumFiles(site).own(layer);
+    } catch (ChecksumFiles.Invalid e) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          "without its checksums, good data cannot be told from bad",
+          "Compare the snapshots with a replica (varve copy verify), then compute new ones: varve"
+              + " scrub %s --accept.".formatted(site.row().name()),
+          e);
+    }
+    if (verifier.locked(site, layer.id(), this::repairLocked).orElse(false)) {
+      verifier.verify(site, layer.id(), RangeSet.ALL, pass::read);
+    }
+  }
+
+  /// Returns true if the file was replaced.
+  private boolean repairLocked(Family family, LayerRow layer, LayerReader reader)
+      throws IOException {
+    ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElseThrow();
+    GoodBlocks good = new GoodBlocks(site, family, layer, reader, source);
+    // The recorded ranges may be wider than the damage, and may include what a merge has moved.
+    RangeSet damaged =
+        verifier.inspect(site, family, layer, reader, row.damaged(), pass::read).damaged();
+    if (LayerVerifier.metadata(reader, layer, good.size()) == null) {
+      long lacking = overwrite(layer, reader, good, damaged);
+      RangeSet left = verifier.inspect(site, family, layer, reader, damaged, pass::read).damaged();
+      context.write(tx -> ChecksumRow.change(tx, layer, now -> now.withDamage(left, null)));
+      if (left.isEmpty()) {
+        return false;
+      }
+      if (lacking >= left.bytes() / Blocks.SIZE) {
+        throw noSource(lacking);
+      }
+      damaged = left;
+    }
+    new LayerRebuild(context, site, family, layer, reader, good).run(damaged, pass::read);
+    return true;
+  }
+
+  static DamagedException noSource(long blocks) {
+    return new DamagedException(
+        ProblemCode.CORRUPT_IMAGE,
+        "no replica has matching data for " + Count.of(blocks, "block"),
+        "Name another replica with --from.");
+  }
+
+  /// Returns the number of blocks that no source has.
+  private long overwrite(LayerRow layer, LayerReader reader, GoodBlocks good, RangeSet damaged)
+      throws IOException {
+    long lacking = 0;
+    ByteBuffer block = ByteBuffer.allocate(Blocks.SIZE);
+    try (FileStorage file = LayerFiles.unfrozen(site.file(layer), LockMode.NONE)) {
+      for (int i = 0; i < damaged.count(); i++) {
+        for (long at = damaged.start(i);
+            at < Math.min(damaged.end(i), good.size());
+            at += Blocks.SIZE) {
+          if (good.read(at, block)) {
+            overwrite(reader.layer(layer), file, at, block);
+          } else {
+            lacking++;
+          }
+          pass.read(Blocks.SIZE);
+        }
+      }
+      file.flush();
+    }
+    return lacking;
+  }
+
+  /// Writes only what the layer holds as plain data. The rest belongs to other layers.
+  private static void overwrite(Qcow2Layer layer, FileStorage file, long offset, ByteBuffer block)
+      throws IOException {
+    long end = Math.min(offset + Blocks.SIZE, layer.size());
+    for (long at = offset; at < end; ) {
+      LayerExtent extent = layer.lookup(GuestOffset.of(at), end - at);
+      if (extent.kind() == ExtentKind.DATA && layer.mappedStorage() == layer.storage()) {
+        file.write(extent.hostOffset(), block.slice((int) (at - offset), (int) extent.length()));
+      }
+      at = extent.end();
+    }
+  }
+}
