@@ -38,6 +38,14 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.hook to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
+  exports io.varve.api.scrub to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.job to
       io.varve.cli,
       io.varve.ops,

@@ -21,6 +21,14 @@ groups:
           summary: Disk {{ $labels.name }} or one of its snapshots cannot be read
           description: "Run: varve doctor {{ $labels.pool }}"
 
+      - alert: VarveChecksumMismatch
+        expr: varve_scrub_damaged_files > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Pool {{ $labels.pool }} has {{ $value }} files that do not match their checksums
+          description: "Run: varve scrub {{ $labels.pool }} --status"
+
       # By default, schedules take no more snapshots when 10% are left.
       - alert: VarvePoolSpaceLow
         expr: varve_pool_free_bytes / varve_pool_capacity_bytes < 0.15

@@ -25,6 +25,8 @@ module io.varve.ops {
       io.varve.server;
   exports io.varve.ops.disk to
       io.varve.cli;
+  exports io.varve.ops.scrub to
+      io.varve.server;
   exports io.varve.ops.token to
       io.varve.server;
   exports io.varve.ops.dispatch to

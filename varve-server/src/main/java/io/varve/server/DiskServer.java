@@ -99,7 +99,8 @@ public final class DiskServer implements Closeable {
               new NbdExports(disks));
       letIn(socket, options.group());
       api.start(varve, disks);
-      return new DiskServer(disks, nbd, api, socket, Upkeep.start(disks, options.log()), locks);
+      return new DiskServer(
+          disks, nbd, api, socket, Upkeep.start(varve, disks, options.log()), locks);
     } catch (IOException | RuntimeException e) {
       disks.stop(nbd == null ? () -> {} : nbd);
       throw e;

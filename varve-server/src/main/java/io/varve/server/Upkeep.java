@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
+import io.varve.engine.Varve;
 import io.varve.server.disk.DiskService;
 import java.io.IOException;
 import java.time.Duration;
@@ -9,7 +10,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/// The server's background threads: jobs, revocations, and the recovery of disks and guests.
+/// The server's background threads: jobs, checksums, revocations, and the recovery of disks and
+/// guests.
 final class Upkeep {
   private static final Duration PERIOD = Duration.ofSeconds(2);
   private static final Duration REVOCATION_PERIOD = Duration.ofMillis(500);
@@ -19,19 +21,22 @@ final class Upkeep {
 
   private final CountDownLatch ending = new CountDownLatch(1);
   private final CompletableFuture<Boolean> started = new CompletableFuture<>();
+  private final ChecksumWorker checksums;
   private final DiskService disks;
   private final Consumer<String> log;
   private final Thread jobs = Thread.ofPlatform().daemon().name("jobs").unstarted(this::runJobs);
   private final Thread guests =
       Thread.ofPlatform().daemon().name("guests").unstarted(this::recoverGuests);
 
-  private Upkeep(DiskService disks, Consumer<String> log) {
+  private Upkeep(Varve varve, DiskService disks, Consumer<String> log) {
+    this.checksums = new ChecksumWorker(varve, log);
     this.disks = disks;
     this.log = log;
   }
 
-  static Upkeep start(DiskService disks, Consumer<String> log) {
-    Upkeep upkeep = new Upkeep(disks, log);
+  static Upkeep start(Varve varve, DiskService disks, Consumer<String> log) {
+    Upkeep upkeep = new Upkeep(varve, disks, log);
+    upkeep.checksums.start();
     Thread.ofPlatform()
         .daemon()
         .name("attachments")
@@ -85,6 +90,7 @@ final class Upkeep {
   /// Returns when no job is running.
   void end() {
     ending.countDown();
+    checksums.end();
     try {
       jobs.join();
       // A hanging monitor must not keep the server from flushing.

@@ -5,7 +5,7 @@ import io.varve.api.Doc;
 
 @Doc("Why something needs attention, most urgent first.")
 public enum AttentionKind {
-  /// A pool or disk cannot be read.
+  /// A pool or disk cannot be read, or does not match its checksums.
   DAMAGE,
   /// A pool's file system is nearly full.
   LOW_SPACE,

@@ -51,11 +51,13 @@ public final class CommandTree {
     commands.put("schedule", ScheduleGroup::new);
     commands.put("copy", CopyGroup::new);
     commands.put("upkeep", UpkeepAction::new);
+    commands.put("hook", HookGroup::new);
     commands.put("job", JobGroup::new);
     commands.put("where", WhereAction::new);
     commands.put("io", IoAction::new);
     commands.put("check", CheckAction::new);
     commands.put("doctor", DoctorAction::new);
+    commands.put("scrub", ScrubAction::new);
     commands.put("token", TokenGroup::new);
     commands.put("audit", AuditAction::new);
     commands.put("metrics", MetricsAction::new);

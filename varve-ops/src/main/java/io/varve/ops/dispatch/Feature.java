@@ -11,12 +11,14 @@ import io.varve.ops.disk.DiskHandlers;
 import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.files.FileHandlers;
+import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.sharing.SharingHandlers;
+import io.varve.ops.scrub.ScrubHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
 import io.varve.ops.token.TokenHandlers;
@@ -32,6 +34,8 @@ enum Feature {
   FILES,
   COPY,
   DOCTOR,
+  SCRUB,
+  HOOK,
   POOL,
   SCHEDULE,
   SHARING,
@@ -54,6 +58,8 @@ enum Feature {
       case FILES -> FileHandlers.register(handlers);
       case COPY -> CopyHandlers.register(handlers);
       case DOCTOR -> DoctorHandlers.register(handlers);
+      case SCRUB -> ScrubHandlers.register(handlers);
+      case HOOK -> HookHandlers.register(handlers);
       case POOL -> PoolHandlers.register(handlers);
       case SCHEDULE -> ScheduleHandlers.register(handlers);
       case SHARING -> SharingHandlers.register(handlers);

@@ -6,10 +6,13 @@ import io.varve.api.metrics.MetricsOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -61,6 +64,9 @@ public final class MetricsCollector {
       if (pool.problem() == null) {
         attempt("disks", () -> varve.disks().list(pool.name()).forEach(this::disk));
         attempt("jobs", () -> jobs(pool.name()));
+        if (pool.kind() == PoolKind.VIRTUAL) {
+          attempt("checksums", () -> checksums(pool.name()));
+        }
       }
     }
     context.cluster().ifPresent(cluster -> cluster(cluster.recentView()));
@@ -146,6 +152,14 @@ public final class MetricsCollector {
               owner.host().name()),
           owners.isAlive(owner));
     }
+  }
+
+  private void checksums(String pool) {
+    IntegrityStatus status = Integrity.of(varve).status(pool);
+    Map<String, String> labels = Map.of("pool", pool);
+    add(Metric.SCRUB_DAMAGED_FILES, labels, status.damage().size());
+    add(Metric.SCRUB_PENDING_LAYERS, labels, status.pending());
+    add(Metric.SCRUB_OLDEST_TIMESTAMP_SECONDS, labels, status.oldestVerified());
   }
 
   private void jobs(String pool) {

@@ -12,7 +12,11 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.FollowedReplication;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.hook.Notifier;
+import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.job.JobResults;
+import io.varve.ops.scrub.BackgroundChecksums;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -24,10 +28,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// One upkeep: schedules and retention first, then replication, then jobs.
+/// One upkeep: schedules and retention first, then replication, jobs and checksums. Failures go to
+/// the home's hooks.
 final class UpkeepTask {
   /// How often schedules are checked while replication and jobs run, which may take hours.
   private static final int RECHECK_SECONDS = 60;
+
+  /// A scrub of one large layer may take hours too, and must not hold up replication.
+  private static final int RECHECKS_PER_REPLICATION = 5;
 
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_TOO_FULL = 3;
@@ -38,6 +46,8 @@ final class UpkeepTask {
   private final boolean dryRun;
   private final UpkeepAudit audit;
   private final List<UpkeepEvent> events = new ArrayList<>();
+  private final List<Failure> unsent = new ArrayList<>();
+  private volatile boolean scrubbing;
 
   UpkeepTask(RunUpkeep request, OperationContext context) {
     this.context = context;
@@ -48,8 +58,24 @@ final class UpkeepTask {
   }
 
   UpkeepReport run() throws IOException {
-    runSchedules();
-    List<Job> jobs = dryRun ? List.of() : JobResults.of(varve, runLongWork());
+    List<Job> jobs;
+    try {
+      runSchedules();
+      sendNotifications();
+      jobs = dryRun ? List.of() : JobResults.of(varve, runLongWork());
+      for (Job job : jobs) {
+        if (job.needsAction()) {
+          notifyLater(job.subject(), "job %s: %s".formatted(job.shortId(), job.reason()), "");
+        }
+      }
+    } catch (VarveException e) {
+      if (!(e instanceof CancelledException)) {
+        notifyLater("upkeep", e.reason(), e.cure());
+      }
+      throw e;
+    } finally {
+      sendNotifications();
+    }
     boolean failed = happened(UpkeepEvent.Kind.FAILED) || jobs.stream().anyMatch(Job::needsAction);
     int exitCode = failed ? EXIT_FAILED : happened(UpkeepEvent.Kind.FULL) ? EXIT_TOO_FULL : 0;
     List<String> warnings =
@@ -69,17 +95,48 @@ final class UpkeepTask {
               if (!dryRun) {
                 audit.scheduled(event);
               }
-            });
+            },
+            new SnapshotHooks(context, this::hookFailed));
+  }
+
+  private synchronized void notifyLater(String subject, String text, String cure) {
+    if (!dryRun) {
+      unsent.add(new Failure(subject, text, cure));
+    }
+  }
+
+  private void sendNotifications() {
+    List<Failure> failures;
+    synchronized (this) {
+      failures = List.copyOf(unsent);
+      unsent.clear();
+    }
+    Notifier.send(context, failures).forEach(this::hookFailed);
+  }
+
+  /// Is not passed on to the hooks, and is reported once.
+  private synchronized void hookFailed(String text) {
+    UpkeepEvent event =
+        new UpkeepEvent(UpkeepEvent.Kind.FAILED, "hooks", List.of(), text, "", 0, List.of());
+    if (!events.contains(event)) {
+      events.add(event);
+      context.event(ScheduleResults.of(event));
+    }
   }
 
   private List<JobView> runLongWork() throws IOException {
     FutureTask<List<JobView>> work = new FutureTask<>(this::replicateAndRunJobs);
     Thread.ofPlatform().name("jobs").start(work);
+    int rechecks = 0;
     while (true) {
       try {
         return work.get(RECHECK_SECONDS, TimeUnit.SECONDS);
       } catch (TimeoutException _) {
         attempt("schedules", this::runSchedules);
+        if (scrubbing && ++rechecks % RECHECKS_PER_REPLICATION == 0) {
+          replicate();
+        }
+        sendNotifications();
       } catch (InterruptedException _) {
         work.cancel(true);
         Thread.currentThread().interrupt();
@@ -95,7 +152,7 @@ final class UpkeepTask {
     }
   }
 
-  private List<JobView> replicateAndRunJobs() throws IOException {
+  private void replicate() throws IOException {
     attempt(
         "replication",
         () ->
@@ -106,6 +163,10 @@ final class UpkeepTask {
                   report(event);
                   audit.replicated(to, event);
                 }));
+  }
+
+  private List<JobView> replicateAndRunJobs() throws IOException {
+    replicate();
     List<JobView> jobs = new ArrayList<>();
     List<String> pools =
         pool != null ? List.of(pool) : varve.pools().list().stream().map(PoolView::name).toList();
@@ -115,7 +176,26 @@ final class UpkeepTask {
           each,
           () -> jobs.addAll(varve.jobs().runAll(each, (what, e) -> failed(each, what + ": ", e))));
     }
+    scrub();
     return jobs;
+  }
+
+  private void scrub() throws IOException {
+    scrubbing = true;
+    for (String each : BackgroundChecksums.pools(varve)) {
+      if (pool == null || pool.equals(each)) {
+        attempt(
+            each,
+            () ->
+                BackgroundChecksums.upkeep(
+                    context,
+                    each,
+                    event -> {
+                      report(event);
+                      audit.scheduled(event);
+                    }));
+      }
+    }
   }
 
   private interface Step {
@@ -149,6 +229,9 @@ final class UpkeepTask {
   private synchronized void report(UpkeepEvent event) {
     events.add(event);
     context.event(ScheduleResults.of(event));
+    if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
+      notifyLater(event.subject(), event.text(), event.cure());
+    }
   }
 
   private synchronized boolean happened(UpkeepEvent.Kind kind) {

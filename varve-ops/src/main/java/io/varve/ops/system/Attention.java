@@ -8,17 +8,21 @@ import io.varve.api.job.Job;
 import io.varve.api.job.JobOperations;
 import io.varve.api.job.JobState;
 import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.AttentionKind;
 import io.varve.api.system.Fix;
 import io.varve.api.system.PoolSummary;
 import io.varve.api.system.SubjectKind;
 import io.varve.engine.Varve;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotView;
@@ -67,6 +71,9 @@ final class Attention {
   List<AttentionItem> items(List<PoolSummary> pools, @Nullable SnapshotHistory history) {
     Varve varve = context.varve();
     pools.forEach(this::pool);
+    inventory.pools().stream()
+        .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
+        .forEach(pool -> checksums(pool.name()));
     disks();
     if (history != null) {
       inventory.disks().values().forEach(disk -> forgotten(disk, history.forgotten(disk)));
@@ -122,6 +129,23 @@ final class Attention {
               "Resume paused jobs, then run: varve job run --pool " + name,
               JobOperations.RUN_MANY,
               Map.of("pool", name)));
+    }
+  }
+
+  private void checksums(String pool) {
+    Integrity integrity = Integrity.of(context.varve());
+    for (Damage damage :
+        Inventory.attempt(
+            context, "checksums", () -> integrity.status(pool).damage(), List.<Damage>of())) {
+      add(
+          AttentionKind.DAMAGE,
+          SubjectKind.POOL,
+          pool,
+          "a file is damaged: " + damage.summary(),
+          fix(
+              Damage.cure(pool),
+              ScrubOperations.SCRUB,
+              Map.of("pool", pool, "repair", "true", "damaged", "true")));
     }
   }
 

@@ -52,6 +52,7 @@ class RolesTest extends ApiTest {
           beginMaintenance endMaintenance offerMigration findMigratingGuest discardMigratingGuest
           completeMigration announceMigration describeMigratingVm confirmArrival
           unregisterMigratedVm handOverDisks
+          acceptDamage listHooks removeHook scrub setHook setScrubSchedule testHook
           """);
   private static final Set<String> OPERATOR =
       words(

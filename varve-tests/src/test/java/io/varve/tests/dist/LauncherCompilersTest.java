@@ -51,6 +51,7 @@ class LauncherCompilersTest {
           "job wait",
           "pool collect",
           "pool compact",
+          "scrub",
           "serve",
           "snapshot diff",
           "snapshot files",

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.hook.Hook;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.ListHooks;
+import io.varve.api.hook.NameHook;
+import io.varve.api.hook.SetHook;
+import io.varve.cli.UsageException;
+import io.varve.cli.text.Table;
+import io.varve.nbd.protocol.Option;
+import io.varve.ops.Enums;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve hook`: commands and webhooks.
+@Command(
+    name = "hook",
+    description = {
+      "Runs commands or webhooks around scheduled snapshots, and on failures.",
+      "Hooks belong to this home and are never stored in a pool.",
+    },
+    footerHeading = "%nExample:%n",
+    footer = "  varve hook set syslog --on failure --command 'logger -t varve'",
+    subcommands = {
+      HookGroup.Put.class,
+      HookGroup.Listing.class,
+      HookGroup.Try.class,
+      HookGroup.Remove.class
+    })
+final class HookGroup {
+  @Command(
+      name = "set",
+      description = {
+        "Creates or replaces a hook.",
+        "",
+        "before-snapshot and after-snapshot run around each snapshot of a schedule. The after hook"
+            + " also runs if the snapshot failed. failure runs when upkeep or a scrub reports a"
+            + " failure, and once a day while it persists.",
+        "",
+        "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
+            + " and the variables VARVE_HOOK_EVENT, _VM, _DISKS, _SNAPSHOT, _RESULT and _TEXT.",
+      },
+      footerHeading = "%nExamples:%n",
+      footer = {
+        "  varve hook set syslog --on failure --command 'logger -t varve'",
+        "  varve hook set flush --on before-snapshot --match shop --command sync",
+      })
+  static final class Put extends Action {
+    @Parameters(
+        index = "0",
+        paramLabel = "NAME",
+        description = "hooks run in the order of their names")
+    String name = "";
+
+    @Option(
+        names = "--on",
+        required = true,
+        paramLabel = "EVENT",
+        description = "before-snapshot, after-snapshot or failure")
+    String on = "";
+
+    @Option(names = "--command", paramLabel = "TEXT", description = "run this with /bin/sh")
+    @Nullable String command;
+
+    @Option(names = "--url", paramLabel = "URL", description = "post the event to this URL")
+    @Nullable String url;
+
+    @Option(
+        names = "--match",
+        paramLabel = "PATTERN",
+        description = "only for this VM, disk or pool")
+    @Nullable String match;
+
+    @Option(
+        names = "--timeout",
+        paramLabel = "TIME",
+        description = "stop it after this time (default: 60s)")
+    @Nullable String timeout;
+
+    @Option(
+        names = "--required",
+        description = "take no snapshot if this before-snapshot hook fails")
+    boolean required;
+
+    @Override
+    void run(Session session) {
+      HookEvent event =
+          Stream.of(HookEvent.values())
+              .filter(each -> Enums.word(each).equals(on))
+              .findFirst()
+              .orElseThrow(() ->
+                  new UsageException(
+                      "'" + on + "' is not an event",
+                      "write before-snapshot, after-snapshot or failure"));
+      Hook hook =
+          session.call(
+              HookOperations.SET, new SetHook(name, event, match, command, url, timeout, required));
+      session.answer(hook, "hook %s set; try it: varve hook test %s".formatted(name, name));
+    }
+  }
+
+  @Command(
+      name = "list",
+      aliases = "ls",
+      description = "Lists the hooks.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve hook list")
+  static final class Listing extends Action {
+    @Override
+    void run(Session session) {
+      List<Hook> hooks = session.call(HookOperations.LIST, new ListHooks());
+      Table table =
+          new Table(
+              Table.Column.left("NAME"),
+              Table.Column.left("ON"),
+              Table.Column.left("MATCH"),
+              Table.Column.right("TIMEOUT"),
+              Table.Column.left("RUNS"));
+      for (Hook hook : hooks) {
+        table.row(
+            hook.name(),
+            Enums.word(hook.on()) + (hook.required() ? " (required)" : ""),
+            Objects.requireNonNullElse(hook.match(), "*"),
+            hook.timeoutSeconds() + "s",
+            Objects.requireNonNullElse(hook.command(), String.valueOf(hook.url())));
+      }
+      session.answer(hooks, table, "no hooks yet: varve hook set --help");
+    }
+  }
+
+  @Command(
+      name = "test",
+      description = "Runs a hook now, with the event 'test'.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve hook test syslog")
+  static final class Try extends Action {
+    @Parameters(index = "0", paramLabel = "NAME")
+    String name = "";
+
+    @Override
+    void run(Session session) {
+      session.answer(
+          session.call(HookOperations.TEST, new NameHook(name)), "hook " + name + " succeeded");
+    }
+  }
+
+  @Command(
+      name = "remove",
+      aliases = "rm",
+      description = "Removes a hook.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve hook remove syslog")
+  static final class Remove extends Action {
+    @Parameters(index = "0", paramLabel = "NAME")
+    String name = "";
+
+    @Override
+    void run(Session session) {
+      session.answer(
+          session.call(HookOperations.REMOVE, new NameHook(name)), "hook " + name + " removed");
+    }
+  }
+}

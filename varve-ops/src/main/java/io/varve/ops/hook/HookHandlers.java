@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.hook;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.hook.Hook;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.NameHook;
+import io.varve.api.hook.SetHook;
+import io.varve.engine.model.TimeSpan;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
+import java.net.URI;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/// The handlers of [HookOperations].
+public final class HookHandlers {
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
+  private static final Duration MAX_TIMEOUT = Duration.ofHours(1);
+
+  private HookHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(HookOperations.SET, HookHandlers::set);
+    handlers.add(
+        HookOperations.LIST, (_, context) -> new HookStore(context.home()).list(context::warn));
+    handlers.add(
+        HookOperations.REMOVE,
+        (request, context) -> {
+          HookStore store = new HookStore(context.home());
+          Hook hook = store.require(request.name());
+          store.delete(request.name());
+          return hook;
+        });
+    handlers.add(HookOperations.TEST, HookHandlers::test);
+  }
+
+  private static Hook set(SetHook request, OperationContext context) throws IOException {
+    String command = request.command();
+    String url = request.url();
+    if ((command == null) == (url == null)
+        || (command != null && (command.isBlank() || command.contains("\0")))) {
+      throw ApiException.usage(
+          "a hook needs either `command` or `url`", "see: varve hook set --help");
+    }
+    if (url != null && !isHttp(url)) {
+      throw ApiException.usage(
+          "`url` is not an http or https URL", "give one such as https://example.org/varve");
+    }
+    if (request.required() && request.on() != HookEvent.BEFORE_SNAPSHOT) {
+      throw ApiException.usage("`required` applies only to before-snapshot", "leave it out");
+    }
+    Hook hook =
+        new Hook(
+            request.name(),
+            request.on(),
+            request.match(),
+            command,
+            url,
+            timeout(request.timeout()).toSeconds(),
+            request.required());
+    new HookStore(context.home()).put(hook);
+    return hook;
+  }
+
+  private static boolean isHttp(String url) {
+    try {
+      URI uri = URI.create(url);
+      return uri.getHost() != null
+          && uri.getUserInfo() == null
+          && ("http".equals(uri.getScheme()) || "https".equals(uri.getScheme()));
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
+  }
+
+  private static Duration timeout(@Nullable String text) {
+    String cure = "give a time from 1s to 1h";
+    try {
+      Duration timeout = text == null ? DEFAULT_TIMEOUT : TimeSpan.parse(text);
+      if (timeout.toSeconds() < 1 || timeout.compareTo(MAX_TIMEOUT) > 0) {
+        throw ApiException.usage("`timeout` is out of range", cure);
+      }
+      return timeout;
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage("`timeout`: " + e.getMessage(), cure);
+    }
+  }
+
+  private static Hook test(NameHook request, OperationContext context) throws IOException {
+    Hook hook = new HookStore(context.home()).require(request.name());
+    String failure =
+        new HookCall(context, "test")
+            .with("text", "Varve: a test of hook " + hook.name())
+            .run(hook);
+    if (failure != null) {
+      throw new ApiException(
+          Problem.of(422, "hook-failed", failure, "Correct it: varve hook set --help"));
+    }
+    return hook;
+  }
+}

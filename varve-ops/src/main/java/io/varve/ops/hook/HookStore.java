@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.hook;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.hook.Hook;
+import io.varve.engine.Names;
+import io.varve.engine.file.AtomicFile;
+import io.varve.ops.json.ApiJson;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+
+/// The hooks of a home: one JSON file each in `hooks/`, readable only by their owner.
+final class HookStore {
+  private static final String SUFFIX = ".json";
+  private final Path folder;
+
+  HookStore(Path home) {
+    this.folder = home.resolve("hooks");
+  }
+
+  Path folder() {
+    return folder;
+  }
+
+  private Path file(String name) {
+    return folder.resolve(Names.check("hook", name) + SUFFIX);
+  }
+
+  void put(Hook hook) throws IOException {
+    Path file = file(hook.name());
+    AtomicFile.createFolder(folder);
+    AtomicFile.of(file).write(ApiJson.indented(hook) + "\n");
+  }
+
+  Hook require(String name) throws IOException {
+    if (!Files.exists(file(name))) {
+      throw new ApiException(
+          Problem.of(
+              404,
+              "hook-not-found",
+              "there is no hook '" + name + "'",
+              "List them: varve hook list"));
+    }
+    return read(file(name));
+  }
+
+  void delete(String name) throws IOException {
+    AtomicFile.of(file(name)).delete();
+  }
+
+  /// Sorted by name.
+  ///
+  /// @param unreadable receives the reason for each file that is left out
+  List<Hook> list(Consumer<String> unreadable) {
+    List<Hook> hooks = new ArrayList<>();
+    if (Files.notExists(folder)) {
+      return hooks;
+    }
+    try (Stream<Path> files = Files.list(folder)) {
+      for (Path file : files.filter(each -> each.toString().endsWith(SUFFIX)).sorted().toList()) {
+        try {
+          hooks.add(read(file));
+        } catch (IOException e) {
+          unreadable.accept("a hook is ignored: " + e);
+        }
+      }
+    } catch (IOException e) {
+      unreadable.accept("the hooks cannot be listed: " + e);
+    }
+    return hooks;
+  }
+
+  /// A file that others can replace would let them run commands as this user.
+  private Hook read(Path file) throws IOException {
+    for (Path each : List.of(folder, file)) {
+      if (Files.getPosixFilePermissions(each)
+          .contains(java.nio.file.attribute.PosixFilePermission.OTHERS_WRITE)) {
+        throw new IOException(each + " is writable by everyone");
+      }
+    }
+    Object owner = Files.getAttribute(file, "unix:uid");
+    if (!owner.equals(0) && !owner.equals(Files.getAttribute(folder.resolve(".."), "unix:uid"))) {
+      throw new IOException(file + " belongs neither to root nor to the owner of the home");
+    }
+    try {
+      Hook hook = ApiJson.read(Files.readString(file), Hook.class);
+      if (!file.endsWith(hook.name() + SUFFIX)
+          || (hook.command() == null) == (hook.url() == null)) {
+        throw new IOException(file + " is not a valid hook; delete it and set the hook again");
+      }
+      return hook;
+    } catch (JacksonException e) {
+      throw new IOException(file + " is not a valid hook; delete it and set the hook again", e);
+    }
+  }
+}

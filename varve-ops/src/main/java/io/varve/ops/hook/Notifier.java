@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.hook;
+
+import io.varve.api.hook.Hook;
+import io.varve.api.hook.HookEvent;
+import io.varve.engine.file.AtomicFile;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Sha256;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/// Sends failures to the home's failure hooks. A failure that persists is sent once a day, and one
+/// that could not be delivered is sent with its next occurrence.
+public final class Notifier {
+  private static final Duration REPEAT = Duration.ofDays(1);
+
+  private Notifier() {}
+
+  /// Calls each hook at most once, with all failures that match it.
+  ///
+  /// @return what went wrong with the hooks
+  public static synchronized List<String> send(OperationContext context, List<Failure> failures) {
+    List<String> problems = new ArrayList<>();
+    if (failures.isEmpty()) {
+      return problems;
+    }
+    HookStore store = new HookStore(context.home());
+    List<Hook> hooks =
+        store.list(problems::add).stream().filter(hook -> hook.on() == HookEvent.FAILURE).toList();
+    if (hooks.isEmpty()) {
+      return problems;
+    }
+    Path file = store.folder().resolve("notified");
+    long now = context.clock().millis();
+    Map<String, Long> sent = read(file, now, problems);
+    for (Hook hook : hooks) {
+      List<Failure> due =
+          failures.stream()
+              .filter(each -> HookCall.matches(hook, List.of(each.subject())))
+              .filter(each -> !sent.containsKey(key(hook, each)))
+              .toList();
+      String problem = due.isEmpty() ? null : call(context, due).run(hook);
+      if (problem == null) {
+        due.forEach(each -> sent.put(key(hook, each), now));
+      } else {
+        problems.add(problem);
+      }
+    }
+    StringBuilder text = new StringBuilder();
+    sent.forEach((key, time) -> text.append(key).append(' ').append(time).append('\n'));
+    try {
+      AtomicFile.of(file).withoutFlush().write(text.toString());
+    } catch (IOException e) {
+      problems.add("notifications may be repeated: " + e);
+    }
+    return problems;
+  }
+
+  private static HookCall call(OperationContext context, List<Failure> failures) {
+    String text =
+        failures.stream()
+            .map(each ->
+                each.subject()
+                    + ": "
+                    + each.message()
+                    + (each.cure().isEmpty() ? "" : "\n  " + each.cure()))
+            .collect(Collectors.joining("\n"));
+    return new HookCall(context, Enums.word(HookEvent.FAILURE))
+        .with("text", text)
+        .with("failures", failures);
+  }
+
+  /// Numbers are left out, because times and percentages change while a failure persists.
+  private static String key(Hook hook, Failure failure) {
+    return Sha256.hex(
+        hook + "\n" + failure.subject() + "\n" + failure.message().replaceAll("\\d+", ""));
+  }
+
+  private static Map<String, Long> read(Path file, long now, List<String> problems) {
+    Map<String, Long> sent = new TreeMap<>();
+    try {
+      for (String line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
+        String[] words = line.split(" ", 2);
+        if (line.matches("\\w+ \\d{1,18}")
+            && Math.abs(now - Long.parseLong(words[1])) < REPEAT.toMillis()) {
+          sent.put(words[0], Long.valueOf(words[1]));
+        }
+      }
+    } catch (IOException e) {
+      problems.add("notifications may be repeated: " + e);
+    }
+    return sent;
+  }
+}

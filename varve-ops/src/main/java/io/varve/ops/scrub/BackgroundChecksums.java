@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.scrub;
+
+import io.varve.engine.CancelledException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.ScrubSchedule;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.hook.Failure;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Computes checksums and runs scheduled scrubs for upkeep, the server and replication.
+public final class BackgroundChecksums {
+  /// One upkeep starts no further layer of a pool after this time. The next one continues.
+  private static final Duration BUDGET = Duration.ofMinutes(10);
+
+  private BackgroundChecksums() {}
+
+  /// The usable pools that have checksums.
+  public static List<String> pools(Varve varve) {
+    return varve.pools().list().stream()
+        .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
+        .map(PoolView::name)
+        .toList();
+  }
+
+  /// Computes a pool's missing checksums at the rate of its scrub schedule. Returns the failures.
+  public static List<String> update(Varve varve, String pool) {
+    Integrity integrity = Integrity.of(varve);
+    return integrity.update(spec(pool, integrity.status(pool).schedule())).failed();
+  }
+
+  private static ScrubSpec spec(String pool, @Nullable ScrubSchedule schedule) {
+    return ScrubSpec.of(pool)
+        .withRate(schedule == null ? ScrubHandlers.DEFAULT_RATE : schedule.bytesPerSecond())
+        .withBudget(BUDGET);
+  }
+
+  /// Checksums disks that were just replicated, while their data is still cached.
+  public static void afterSend(OperationContext context, List<String> disks) {
+    List<String> pools = pools(context.varve());
+    for (String disk : disks) {
+      DiskAddress address = DiskAddress.parseDisk(disk);
+      String pool = Addresses.pool(disk);
+      try {
+        if (pools.contains(pool)) {
+          Integrity.of(context.varve())
+              .update(ScrubSpec.of(pool).withDisk(address.disk()))
+              .failed()
+              .forEach(context::warn);
+        }
+      } catch (CancelledException e) {
+        throw e;
+      } catch (VarveException e) {
+        context.warn(disk + " got no checksums: " + e.reason());
+      }
+    }
+  }
+
+  /// The step of upkeep for one pool.
+  public static void upkeep(OperationContext context, String pool, Consumer<UpkeepEvent> events) {
+    ScrubSchedule schedule = Integrity.of(context.varve()).status(pool).schedule();
+    if (schedule == null) {
+      update(context.varve(), pool)
+          .forEach(text -> events.accept(event(UpkeepEvent.Kind.FAILED, pool, text, "")));
+      return;
+    }
+    PoolScrubber.Outcome outcome =
+        new PoolScrubber(context, spec(pool, schedule).withOlderThan(schedule.every()))
+            .run(schedule.repair(), null);
+    List<String> notes = new ArrayList<>(outcome.busy());
+    if (outcome.result().verified() > 0) {
+      notes.addFirst("scrubbed " + Count.of(outcome.result().verified(), "file"));
+    }
+    outcome
+        .repaired()
+        .forEach(each -> notes.add("repaired %s: %s".formatted(each.file(), each.summary())));
+    notes.forEach(text -> events.accept(event(UpkeepEvent.Kind.NOTE, pool, text, "")));
+    for (Failure failure : outcome.failures()) {
+      events.accept(event(UpkeepEvent.Kind.FAILED, pool, failure.message(), failure.cure()));
+    }
+  }
+
+  private static UpkeepEvent event(UpkeepEvent.Kind kind, String pool, String text, String cure) {
+    return new UpkeepEvent(
+        kind, pool, List.of(), text, cure, 0, List.of(), List.of(), List.of(pool));
+  }
+}

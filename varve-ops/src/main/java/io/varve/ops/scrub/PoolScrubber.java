@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.scrub;
+
+import io.varve.api.scrub.DamagedFile;
+import io.varve.api.scrub.PoolScrub;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.RepairResult;
+import io.varve.engine.integrity.ScrubResult;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Destination;
+import io.varve.ops.hook.Failure;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Scrubs one pool, and repairs it from its replicas on request.
+final class PoolScrubber {
+  private final OperationContext context;
+  private final ScrubSpec spec;
+  private final Integrity integrity;
+
+  PoolScrubber(OperationContext context, ScrubSpec spec) {
+    this.context = context;
+    this.spec = spec;
+    this.integrity = Integrity.of(context.varve());
+  }
+
+  /// @param failures without the files that were only busy
+  record Outcome(
+      PoolScrub result, List<Damage> repaired, List<String> busy, List<Failure> failures) {}
+
+  /// @param from null for all replicas of the pool's disks
+  Outcome run(boolean repair, @Nullable Destination from) {
+    ScrubResult found = integrity.scrub(spec);
+    RepairResult after = new RepairResult(List.of(), found.damage(), List.of());
+    // A schedule tries again only when it has read something, not on every upkeep.
+    if (repair && !found.damage().isEmpty() && (spec.olderThan() == null || found.verified() > 0)) {
+      try (ReplicaBlocks source =
+          new ReplicaBlocks(context, from == null ? replicas() : List.of(from))) {
+        after = integrity.repair(spec, source);
+      }
+    }
+    List<String> postponed = found.postponed();
+    int added = found.added();
+    if (!after.repaired().isEmpty() && !spec.damagedOnly()) {
+      // The damage may have kept newer layers from getting checksums.
+      ScrubResult rest = integrity.update(spec);
+      postponed = rest.postponed();
+      added += rest.added();
+    }
+    List<String> failed =
+        Stream.concat(found.failed().stream(), after.obstacles().stream()).toList();
+    List<Failure> failures = new ArrayList<>();
+    for (Damage damage : after.remaining()) {
+      failures.add(
+          new Failure(
+              spec.pool(),
+              "%s is damaged: %s".formatted(damage.file(), damage.summary()),
+              Damage.cure(spec.pool())));
+    }
+    failed.forEach(text -> failures.add(new Failure(spec.pool(), text, "")));
+    return new Outcome(
+        new PoolScrub(
+            spec.pool(),
+            found.verified(),
+            added,
+            found.readBytes(),
+            Stream.concat(failed.stream(), postponed.stream()).toList(),
+            files(after.repaired()),
+            files(after.remaining())),
+        after.repaired(),
+        postponed,
+        failures);
+  }
+
+  /// Local ones first.
+  private List<Destination> replicas() {
+    return context.varve().copies().list((_, why) -> context.warn(why.reason())).stream()
+        .filter(copy -> Addresses.pool(copy.disk()).equals(spec.pool()))
+        .map(copy -> Destination.parse(copy.to()))
+        .map(to -> new Destination(to.host(), to.port(), to.pool(), null))
+        .distinct()
+        .sorted(Comparator.comparing(to -> to.host() != null))
+        .toList();
+  }
+
+  static List<DamagedFile> files(List<Damage> damage) {
+    return damage.stream()
+        .map(each ->
+            new DamagedFile(
+                each.file().toString(),
+                each.problem(),
+                each.affected().stream().map(PoolScrubber::affected).toList()))
+        .toList();
+  }
+
+  private static DamagedFile.Affected affected(Damage.Affected affected) {
+    return new DamagedFile.Affected(
+        affected.subject(),
+        affected.ranges().stream()
+            .map(range -> new DamagedFile.Range(range.offset(), range.length()))
+            .toList());
+  }
+}

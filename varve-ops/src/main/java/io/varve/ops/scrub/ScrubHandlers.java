@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.scrub;
+
+import io.varve.api.ApiException;
+import io.varve.api.scrub.AcceptDamage;
+import io.varve.api.scrub.AcceptedDamage;
+import io.varve.api.scrub.PoolScrub;
+import io.varve.api.scrub.Scrub;
+import io.varve.api.scrub.ScrubOperations;
+import io.varve.api.scrub.ScrubReport;
+import io.varve.api.scrub.ScrubStatus;
+import io.varve.api.scrub.SetScrubSchedule;
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.integrity.RepairResult;
+import io.varve.engine.integrity.ScrubSchedule;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.TimeSpan;
+import io.varve.ops.ByteSize;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Destination;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.hook.Notifier;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The handlers of [ScrubOperations].
+public final class ScrubHandlers {
+  /// Bytes per second.
+  static final long DEFAULT_RATE = 200L << 20;
+
+  private ScrubHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(ScrubOperations.SCRUB, ScrubHandlers::scrub);
+    handlers.add(
+        ScrubOperations.STATUS,
+        (request, context) ->
+            pools(request.pool(), context).stream().map(pool -> status(pool, context)).toList());
+    handlers.add(ScrubOperations.ACCEPT, ScrubHandlers::accept);
+    handlers.add(ScrubOperations.SCHEDULE, ScrubHandlers::schedule);
+  }
+
+  private static List<String> pools(@Nullable String pool, OperationContext context) {
+    return pool != null ? List.of(pool) : poolsOfKind(PoolKind.VIRTUAL, context);
+  }
+
+  private static List<String> poolsOfKind(PoolKind kind, OperationContext context) {
+    return context.varve().pools().list().stream()
+        .filter(pool -> pool.kind() == kind)
+        .map(PoolView::name)
+        .toList();
+  }
+
+  private static ScrubReport scrub(Scrub request, OperationContext context) throws IOException {
+    if (request.disk() != null && request.pool() == null) {
+      throw ApiException.usage("`disk` needs `pool`", "name the disk as POOL/DISK");
+    }
+    if (request.from() != null && !request.repair()) {
+      throw ApiException.usage("`from` needs `repair`", "add `repair`");
+    }
+    Destination from = request.from() == null ? null : Destination.parse(request.from());
+    long rate = rate(request.rate());
+    List<PoolScrub> results = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
+    for (String pool : pools(request.pool(), context)) {
+      context.concerns(pool);
+      ScrubSpec spec =
+          ScrubSpec.of(pool)
+              .withDisk(request.disk())
+              .withRate(rate)
+              .withDamagedOnly(request.damaged());
+      try {
+        PoolScrubber.Outcome outcome = new PoolScrubber(context, spec).run(request.repair(), from);
+        results.add(outcome.result());
+        failures.addAll(outcome.failures());
+      } catch (VarveException e) {
+        if (request.pool() != null || e instanceof CancelledException) {
+          throw e;
+        }
+        results.add(new PoolScrub(pool, 0, 0, 0, List.of(e.reason()), List.of(), List.of()));
+        failures.add(new Failure(pool, "not scrubbed: " + e.reason(), e.cure()));
+      }
+    }
+    Notifier.send(context, failures).forEach(context::warn);
+    return new ScrubReport(
+        results,
+        request.pool() == null ? poolsOfKind(PoolKind.EXTERNAL, context) : List.of(),
+        results.stream().allMatch(each -> each.damage().isEmpty() && each.problems().isEmpty()));
+  }
+
+  private static long rate(@Nullable String text) {
+    try {
+      return text == null ? DEFAULT_RATE : ByteSize.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage("`rate`: " + e.getMessage(), "give bytes per second, such as 50M");
+    }
+  }
+
+  private static ScrubStatus status(String pool, OperationContext context) {
+    IntegrityStatus status = Integrity.of(context.varve()).status(pool);
+    ScrubSchedule schedule = status.schedule();
+    return new ScrubStatus(
+        pool,
+        status.covered(),
+        status.pending(),
+        status.oldestVerified(),
+        schedule == null ? null : TimeSpan.text(schedule.every()),
+        schedule == null ? null : schedule.bytesPerSecond(),
+        schedule != null && schedule.repair(),
+        PoolScrubber.files(status.damage()));
+  }
+
+  private static AcceptedDamage accept(AcceptDamage request, OperationContext context) {
+    RepairResult result =
+        Integrity.of(context.varve()).accept(ScrubSpec.of(request.pool()).withDisk(request.disk()));
+    result.obstacles().forEach(context::warn);
+    return new AcceptedDamage(
+        PoolScrubber.files(result.repaired()), PoolScrubber.files(result.remaining()));
+  }
+
+  private static ScrubStatus schedule(SetScrubSchedule request, OperationContext context) {
+    ScrubSchedule schedule = null;
+    if (!request.every().equals("never")) {
+      try {
+        schedule =
+            new ScrubSchedule(
+                TimeSpan.parse(request.every()), rate(request.rate()), request.repair());
+      } catch (IllegalArgumentException e) {
+        throw ApiException.usage("`every`: " + e.getMessage(), "give a time such as 30d, or never");
+      }
+    }
+    Integrity.of(context.varve()).schedule(request.pool(), schedule);
+    return status(request.pool(), context);
+  }
+}
