@@ -97,6 +97,11 @@ class ReplicaReaderTest {
                 .containsExactly(new Extent(512, 2L * MIB - 512), new Extent(3L * MIB, BLOCK));
             assertThatThrownBy(() -> content.read(content.size() - 1, ByteBuffer.allocate(2)))
                 .isInstanceOf(InvalidRequestException.class);
+            try (ReplicaReader source = Replicas.of(here.varve).openDisks(List.of(at("p/a")));
+                SnapshotContent same = source.open("p/a", original.id());
+                SnapshotContent other = source.open("p/a", snapshot(source, "p/a", "root").id())) {
+              assertThat(content.digest()).isEqualTo(same.digest()).isNotEqualTo(other.digest());
+            }
             reader.changes("a", null, left.id()).close();
             ByteBuffer all = ByteBuffer.allocate(4 * MIB);
             content.read(0, all);

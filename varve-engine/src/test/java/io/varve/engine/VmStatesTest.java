@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
@@ -68,6 +70,18 @@ class VmStatesTest {
     try (var files = Files.walk(folder)) {
       return files.filter(Files::isRegularFile).toList();
     }
+  }
+
+  @Test
+  void aScrubFindsDamageInSavedMemory() throws IOException {
+    take("whole", WITH_MEMORY);
+    Integrity integrity = Integrity.of(bed.varve);
+    assertThat(integrity.scrub(ScrubSpec.of("p")).damage()).isEmpty();
+    Path memory = kept().stream().filter(file -> file.endsWith("memory")).findFirst().orElseThrow();
+    BitRot.flip(memory, 0, 1);
+    assertThat(integrity.scrub(ScrubSpec.of("p")).damage())
+        .singleElement()
+        .matches(damage -> damage.file().equals(memory) && damage.summary().endsWith("shop@whole"));
   }
 
   @Test

@@ -16,6 +16,11 @@ public final class CopyOperations {
           .requires(Permission.OPERATE, "Replicates a disk, a pool or a VM")
           .returns(Transfers.class);
 
+  public static final Operation<VerifyReplicas, ReplicaComparisons> VERIFY =
+      Operation.post("verifyCopies", "/copies/verify", VerifyReplicas.class)
+          .requires(Permission.READ_DATA, "Compares snapshots with their replicas by digest")
+          .returns(ReplicaComparisons.class);
+
   public static final Operation<ForgetReplicas, ForgottenReplicas> FORGET =
       Operation.delete("forgetCopy", "/copies", ForgetReplicas.class)
           .requires(Permission.OPERATE, "Stops replicating to a destination")

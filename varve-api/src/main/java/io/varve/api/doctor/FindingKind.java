@@ -55,9 +55,9 @@ public enum FindingKind {
   LEFT_SNAPSHOT,
   /// A disk lacks writes until `varve serve` has replayed them.
   AWAITS_SERVER,
-  /// A VM's definition names a frozen or missing layer, or cannot be read.
+  /// A problem of the cluster, or of a disk's owner.
   CLUSTER,
-  VM_DEFINITION,
+  /// A VM's definition names a frozen or missing layer, or cannot be read.
   VM_DEFINITION,
   /// A frozen layer or a file of a VM state does not match its checksums.
   CHECKSUM

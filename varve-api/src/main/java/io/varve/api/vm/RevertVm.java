@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import org.jspecify.annotations.Nullable;
 
@@ -10,4 +11,15 @@ public record RevertVm(
     @Doc("The snapshot.") String snapshot,
     @Doc("Reset a running guest and boot it from the snapshot.") boolean restart,
     @Doc("First save the current state as a snapshot with this name.") @Nullable String keepAs,
-    @Doc("Queue the resulting merges and return.") boolean background) {}
+    @Doc("Queue the resulting merges and return.") boolean background,
+    @Doc("Power a running guest off, and resume it from the snapshot's memory. Needs libvirt.")
+        boolean resume,
+    @Doc("Also restore the libvirt definition that was stored with the snapshot.") @AdminOnly
+        boolean restoreDefinition,
+    @Doc("Keep host paths and devices in a definition from a replica or a shared pool.") @AdminOnly
+        boolean trustDefinition) {
+  public RevertVm(
+      String vm, String snapshot, boolean restart, @Nullable String keepAs, boolean background) {
+    this(vm, snapshot, restart, keepAs, background, false, false, false);
+  }
+}

@@ -21,4 +21,6 @@ public record RevertedVm(
     @Doc("The new active layer of each disk on virtual storage, by address.")
         Map<String, String> activeFiles,
     @Doc("The previous state, if the pools have a grace period.") List<DeletedSnapshot> recoverable,
-    @Doc("How long the revert took, without its jobs.") long durationMicros) {}
+    @Doc("How long the revert took, without its jobs.") long durationMicros,
+    @Doc("What `restoreDefinition` dropped or changed.")
+        List<DefinitionChange> definitionChanges) {}

@@ -48,6 +48,12 @@ public final class VmOperations {
           .when("dryRun")
           .returns(VmRevertPreview.class);
 
+  /// A definition has host paths, and a command line may have secrets.
+  public static final Operation<ShowVmDefinition, VmDefinition> SHOW_DEFINITION =
+      Operation.get("showVmDefinition", SNAPSHOT_PATH + "/definition", ShowVmDefinition.class)
+          .requires(Permission.ADMINISTER, "Shows the definition that was stored with a snapshot")
+          .returns(VmDefinition.class);
+
   public static final Operation<VmRequest, Vm> RESUME =
       Operation.post("resumeVm", VM + "/resume", VmRequest.class)
           .requires(Permission.OPERATE, "Resumes a guest from the memory of its current snapshot")

@@ -2,6 +2,7 @@
 package io.varve.api.vm;
 
 import io.varve.api.Doc;
+import java.util.List;
 
 @Doc("What a revert of a VM would do.")
 public record VmRevertPreview(
@@ -15,4 +16,6 @@ public record VmRevertPreview(
         boolean needsConfirmation,
     @Doc("How long discarded changes stay recoverable; 0 if they are lost.")
         long recoverableSeconds,
-    @Doc("Memory that is copied with the guest paused.") long memoryPauseBytes) {}
+    @Doc("Memory that is copied with the guest paused.") long memoryPauseBytes,
+    @Doc("What `restoreDefinition` would drop or change.")
+        List<DefinitionChange> definitionChanges) {}

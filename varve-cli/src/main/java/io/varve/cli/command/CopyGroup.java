@@ -41,6 +41,7 @@ import picocli.CommandLine.Parameters;
       CopyGroup.Receive.class,
       CopyGroup.Serve.class,
       CopyGroup.ListAll.class,
+      CopyVerify.class,
       CopyGroup.Forget.class,
     },
     footerHeading = "%nExamples:%n",

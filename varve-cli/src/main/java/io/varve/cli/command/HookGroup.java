@@ -9,7 +9,6 @@ import io.varve.api.hook.NameHook;
 import io.varve.api.hook.SetHook;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
-import io.varve.nbd.protocol.Option;
 import io.varve.ops.Enums;
 import java.util.List;
 import java.util.Objects;

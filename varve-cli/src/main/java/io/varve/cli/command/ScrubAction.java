@@ -14,7 +14,6 @@ import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.engine.model.Count;
-import io.varve.nbd.protocol.Option;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +31,7 @@ import picocli.CommandLine.Parameters;
           + " VM state, compares it with its checksums, and names the snapshots, disks and ranges"
           + " that are damaged. VMs keep running.",
       "",
-      "Checksums are computed after a snapshot: by 'varve serve', 'varve upkeep', 'varve disk send'"
+      "Checksums are computed after a snapshot: by 'varve serve', 'varve upkeep'"
           + " or the first scrub. Active layers, compute snapshots and external storage have none.",
       "",
       "Exit code 0: everything matches. 1: something is damaged, or could not be checked.",

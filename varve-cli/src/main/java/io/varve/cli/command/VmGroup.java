@@ -3,7 +3,9 @@ package io.varve.cli.command;
 
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
+import io.varve.api.vm.ShowVmDefinition;
 import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDefinition;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmList;
 import io.varve.api.vm.VmOperations;
@@ -175,14 +177,26 @@ final class VmGroup {
             + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
             + " line per disk: device, disk, file.",
       },
-      footerHeading = "%nExample:%n",
-      footer = "  varve vm show shop")
+      footerHeading = "%nExamples:%n",
+      footer = {"  varve vm show shop", "  varve vm show shop --definition before-upgrade"})
   static final class Show extends Action {
     @Parameters(paramLabel = "VM")
     String name = "";
 
+    @Option(
+        names = "--definition",
+        paramLabel = "SNAPSHOT",
+        description = "print the definition that was stored with this snapshot")
+    @Nullable String snapshot;
+
     @Override
     void run(Session session) {
+      if (snapshot != null) {
+        ShowVmDefinition request = new ShowVmDefinition(name, snapshot.replaceFirst("^@", ""));
+        VmDefinition stored = session.call(VmOperations.SHOW_DEFINITION, request);
+        session.answer(stored, stored.definition().lines().toList());
+        return;
+      }
       VmDetails details = session.call(VmOperations.SHOW, new VmRequest(name));
       if (session.script()) {
         session.answer(details, VmText.disks(details.vm()).forScripts());

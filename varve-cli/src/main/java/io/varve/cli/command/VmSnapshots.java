@@ -2,6 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.api.pool.PoolKind;
+import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
 import io.varve.api.vm.SnapshotVm;
@@ -14,11 +15,13 @@ import io.varve.api.vm.VmRevertPreview;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
+import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -115,8 +118,9 @@ final class VmSnapshots {
         "Reverts the disks of a VM to a snapshot.",
         "Changes since the last snapshot are lost, unless --keep-as saves them. Disks that are not"
             + " part of the snapshot stay unchanged and are listed. A running VM needs --restart,"
-            + " which resets the guest; a VM with a managed save is refused. In a pool of --kind"
-            + " external, a running guest is resumed from the snapshot's memory, if it has any.",
+            + " which resets the guest, or --resume, which restores its memory; a VM with a managed"
+            + " save is refused. In a pool of --kind external, a running guest is resumed from the"
+            + " snapshot's memory, if it has any.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -139,6 +143,19 @@ final class VmSnapshots {
     @Option(names = "--restart", description = "reboot a running guest from the snapshot")
     boolean restart;
 
+    @Option(names = "--resume", description = "continue from the snapshot's memory (libvirt)")
+    boolean resume;
+
+    @Option(
+        names = "--restore-definition",
+        description = "also restore the libvirt definition of that time")
+    boolean definition;
+
+    @Option(
+        names = "--trust-definition",
+        description = "keep host paths and devices in a definition from a replica or shared pool")
+    boolean trust;
+
     @Option(
         names = {"--background", "--no-wait"},
         description = "queue the resulting merges for 'varve job run'")
@@ -148,7 +165,9 @@ final class VmSnapshots {
     void run(Session session) throws Exception {
       Point point = Point.of(snapshot, name);
       // The merges run after the result is printed, because they may take long.
-      RevertVm request = new RevertVm(point.vm(), point.snapshot(), restart, keepAs, true);
+      RevertVm request =
+          new RevertVm(
+              point.vm(), point.snapshot(), restart, keepAs, true, resume, definition, trust);
       VmRevertPreview preview = session.call(VmOperations.PREVIEW_REVERT, request);
       VmText.announcePause(session, point.vm(), preview.memoryPauseBytes());
       if (preview.needsConfirmation() && !session.confirmed(question(preview))) {
@@ -170,7 +189,22 @@ final class VmSnapshots {
           " What was written since the last snapshot "
               + RevertText.fate(preview.recoverableSeconds())
               + ".";
-      return what + " @" + preview.snapshot() + "." + (keepAs == null ? lost : "");
+      long dropped = preview.definitionChanges().size();
+      String replaced =
+          " Its libvirt definition is replaced"
+              + (dropped == 0
+                  ? "."
+                  : ", and differs from the stored one in: "
+                      + preview.definitionChanges().stream()
+                          .map(DefinitionChange::item)
+                          .collect(Collectors.joining(", "))
+                      + ".");
+      return what
+          + " @"
+          + preview.snapshot()
+          + "."
+          + (definition ? replaced : "")
+          + (keepAs == null ? lost : "");
     }
 
     private static List<String> lines(Session session, RevertedVm reverted, String snapshot) {
@@ -188,6 +222,10 @@ final class VmSnapshots {
                     case NONE, REFUSED -> "";
                   }));
       lines.addAll(VmText.excluded("not reverted", vm.excluded()));
+      for (DefinitionChange change : reverted.definitionChanges()) {
+        lines.add(
+            "  %s %s: %s".formatted(Enums.word(change.kind()), change.item(), change.detail()));
+      }
       if (vm.problem() != null) {
         lines.add("  warning: " + vm.problem());
       }

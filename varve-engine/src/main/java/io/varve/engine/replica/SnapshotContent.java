@@ -17,6 +17,10 @@ public interface SnapshotContent extends AutoCloseable {
   /// The parts of a range that hold data, ascending. The rest reads as zeros.
   List<Extent> map(long offset, long length);
 
+  /// The digest of all that a guest reads, in hexadecimal (docs/format/diff-stream.md). The side
+  /// that has the data reads it.
+  String digest();
+
   @Override
   void close();
 }

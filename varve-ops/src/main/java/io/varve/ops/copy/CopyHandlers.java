@@ -43,6 +43,7 @@ public final class CopyHandlers {
   public static void register(Handlers handlers) {
     handlers.add(CopyOperations.LIST, CopyHandlers::list);
     handlers.add(CopyOperations.SEND, CopyHandlers::send);
+    handlers.add(CopyOperations.VERIFY, (q, context) -> new ReplicaVerification(q, context).run());
     handlers.add(CopyOperations.FORGET, CopyHandlers::forget);
   }
 

@@ -9,6 +9,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.Reader;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Files;
@@ -144,7 +145,7 @@ final class HookCall {
   }
 
   private static void drain(Process process, StringBuffer tail) {
-    try (java.io.Reader out = process.inputReader(UTF_8)) {
+    try (Reader out = process.inputReader(UTF_8)) {
       char[] buffer = new char[4096];
       for (int length = out.read(buffer); length > 0; length = out.read(buffer)) {
         tail.append(buffer, 0, length).delete(0, Math.max(0, tail.length() - SHOWN_OUTPUT));

@@ -10,6 +10,7 @@ import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -80,8 +81,7 @@ final class HookStore {
   /// A file that others can replace would let them run commands as this user.
   private Hook read(Path file) throws IOException {
     for (Path each : List.of(folder, file)) {
-      if (Files.getPosixFilePermissions(each)
-          .contains(java.nio.file.attribute.PosixFilePermission.OTHERS_WRITE)) {
+      if (Files.getPosixFilePermissions(each).contains(PosixFilePermission.OTHERS_WRITE)) {
         throw new IOException(each + " is writable by everyone");
       }
     }

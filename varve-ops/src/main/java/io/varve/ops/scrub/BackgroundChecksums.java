@@ -26,6 +26,9 @@ public final class BackgroundChecksums {
   /// One upkeep starts no further layer of a pool after this time. The next one continues.
   private static final Duration BUDGET = Duration.ofMinutes(10);
 
+  /// Reading a larger layer again would slow the transfer down noticeably.
+  private static final long LARGEST_AFTER_SEND = 256L << 20;
+
   private BackgroundChecksums() {}
 
   /// The usable pools that have checksums.
@@ -57,7 +60,8 @@ public final class BackgroundChecksums {
       try {
         if (pools.contains(pool)) {
           Integrity.of(context.varve())
-              .update(ScrubSpec.of(pool).withDisk(address.disk()))
+              .update(
+                  ScrubSpec.of(pool).withDisk(address.disk()).withLargestLayer(LARGEST_AFTER_SEND))
               .failed()
               .forEach(context::warn);
         }

@@ -3,6 +3,7 @@ package io.varve.ops.scrub;
 
 import io.varve.api.scrub.DamagedFile;
 import io.varve.api.scrub.PoolScrub;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;

@@ -56,7 +56,7 @@ final class VmCloning {
     return new ClonedVms(clones);
   }
 
-  private static DefinitionChange change(VmCloneChange change) {
+  static DefinitionChange change(VmCloneChange change) {
     return new DefinitionChange(
         Enums.convert(change.kind(), DefinitionChangeKind.class), change.item(), change.detail());
   }

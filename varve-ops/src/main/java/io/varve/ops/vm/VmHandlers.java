@@ -8,6 +8,7 @@ import io.varve.api.vm.RemovedVm;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmDefinition;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmList;
 import io.varve.api.vm.VmOperations;
@@ -20,6 +21,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -45,6 +47,13 @@ public final class VmHandlers {
     handlers.add(VmOperations.SHOW, VmHandlers::show);
     handlers.add(VmOperations.REMOVE, VmHandlers::remove);
     handlers.add(VmOperations.SNAPSHOT, VmHandlers::snapshot);
+    handlers.add(
+        VmOperations.SHOW_DEFINITION,
+        (q, context) ->
+            new VmDefinition(
+                q.vm(),
+                q.snapshot(),
+                VmRollbacks.of(context.varve()).definition(q.vm(), q.snapshot())));
     handlers.add(VmOperations.RESUME, VmHandlers::resume);
     handlers.add(VmOperations.REVERT, (q, context) -> new VmReverts(q, context).run());
     handlers.add(VmOperations.PREVIEW_REVERT, (q, context) -> new VmReverts(q, context).preview());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.api.ApiException;
 import io.varve.api.snapshot.DeletedSnapshot;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
@@ -10,9 +11,11 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Stopwatch;
 import io.varve.ops.job.QueuedJobs;
@@ -21,6 +24,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// One revert of a VM, or its preview.
 final class VmReverts {
@@ -32,6 +36,13 @@ final class VmReverts {
   private final long pauseBytes;
 
   VmReverts(RevertVm request, OperationContext context) {
+    if (request.resume() && request.restart()) {
+      throw ApiException.usage("`resume` and `restart` exclude each other", "give one of them");
+    }
+    if (request.trustDefinition() && !request.restoreDefinition()) {
+      throw ApiException.usage(
+          "`trustDefinition` needs `restoreDefinition`", "give both, or neither");
+    }
     this.request = request;
     this.varve = context.varve();
     this.before = VmHandlers.audited(varve.vms().show(request.vm()), context);
@@ -51,7 +62,23 @@ final class VmReverts {
     return VmResults.resumableSnapshots(vm).contains(request.snapshot());
   }
 
+  /// Null if a plain revert does all that was asked for, as it does with memory on external
+  /// storage.
+  private VmRollbacks.@Nullable Spec rollback() {
+    return request.restoreDefinition() || (request.resume() && pauseBytes == 0)
+        ? new VmRollbacks.Spec(
+            request.keepAs(),
+            request.resume(),
+            request.restart(),
+            request.restoreDefinition(),
+            request.trustDefinition())
+        : null;
+  }
+
   private VmRevertEffect effect() {
+    if (request.resume()) {
+      return VmRevertEffect.RESUME;
+    }
     if (!VmResults.isActive(before)) {
       return before.status() == VmStatus.SAVED ? VmRevertEffect.REFUSED : VmRevertEffect.NONE;
     }
@@ -63,31 +90,32 @@ final class VmReverts {
   }
 
   VmRevertPreview preview() {
+    VmRollbacks rollbacks = VmRollbacks.of(varve);
+    rollbacks.requireSnapshot(request.vm(), request.snapshot());
+    VmRollbacks.Spec rollback = rollback();
+    List<VmCloneChange> changes =
+        rollback == null
+            ? List.of()
+            : rollbacks.preview(request.vm(), request.snapshot(), rollback);
+    boolean discards = request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
     boolean confirm =
-        switch (effect()) {
-          case RESTART, RESUME -> true;
-          case NONE -> request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
-          case REFUSED -> false;
-        };
+        effect() != VmRevertEffect.REFUSED
+            && (VmResults.isActive(before) || discards || request.restoreDefinition());
     return new VmRevertPreview(
         before.name(),
         request.snapshot(),
         effect(),
         confirm,
         state.recoverableFor().toSeconds(),
-        pauseBytes);
+        pauseBytes,
+        changes.stream().map(VmCloning::change).toList());
   }
 
   RevertedVm run() {
     QueuedJobs queued = QueuedJobs.watch(varve, VmResults.pools(before));
     Stopwatch time = Stopwatch.start();
-    VmView after =
-        varve
-            .vms()
-            .revert(
-                request.vm(),
-                request.snapshot(),
-                new VmRevertSpec(request.keepAs(), request.restart()));
+    VmRollbacks.Outcome outcome = revert();
+    VmView after = outcome.vm();
     long micros = time.micros();
     List<DiskView> reverted = disks(after);
     Map<String, String> files = new LinkedHashMap<>();
@@ -95,7 +123,9 @@ final class VmReverts {
         .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL)
         .forEach(disk -> files.put(disk.address(), disk.file().toString()));
     VmRevertEffect effect = VmRevertEffect.NONE;
-    if (VmResults.isActive(before)) {
+    if (rollback() != null) {
+      effect = effect();
+    } else if (VmResults.isActive(before)) {
       // A guest whose memory could not be restored is booted instead.
       effect =
           pauseBytes > 0 && after.problem() == null
@@ -113,6 +143,17 @@ final class VmReverts {
         files.size() < reverted.size(),
         files,
         recoverable,
-        micros);
+        micros,
+        outcome.changes().stream().map(VmCloning::change).toList());
+  }
+
+  private VmRollbacks.Outcome revert() {
+    VmRollbacks.Spec rollback = rollback();
+    if (rollback != null) {
+      return VmRollbacks.of(varve).run(request.vm(), request.snapshot(), rollback);
+    }
+    VmRevertSpec spec = new VmRevertSpec(request.keepAs(), request.restart());
+    return new VmRollbacks.Outcome(
+        varve.vms().revert(request.vm(), request.snapshot(), spec), List.of());
   }
 }

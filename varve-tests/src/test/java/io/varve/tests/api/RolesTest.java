@@ -52,7 +52,7 @@ class RolesTest extends ApiTest {
           beginMaintenance endMaintenance offerMigration findMigratingGuest discardMigratingGuest
           completeMigration announceMigration describeMigratingVm confirmArrival
           unregisterMigratedVm handOverDisks
-          acceptDamage listHooks removeHook scrub setHook setScrubSchedule testHook
+          acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
           """);
   private static final Set<String> OPERATOR =
       words(
@@ -67,6 +67,7 @@ class RolesTest extends ApiTest {
           releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
           resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
           showDiskPath snapshotVm streamChanges undeleteDisk undeleteSnapshot writeDisk zeroRange
+          verifyCopies
           """);
   private static final Set<String> VIEWER_BUT_NO_GET =
       words(
@@ -262,6 +263,7 @@ class RolesTest extends ApiTest {
     Path layer = bed.varve.disks().show(DiskAddress.parse("q/vault")).file();
     TestVm vm = new TestVm("roles", layer);
     bed.local.ok("vm", "add", "vault", vm.address());
+    bed.socket().post("/vms/vault/snapshots/missing/revert", Map.of("dryRun", true)).expect(404);
     bed.socket().awaitEnd(bed.socket().async().post("/pools/q/disks/zebra/check", Map.of()));
     List<String> before = state();
     List<String> secrets = List.of("zebra", "folder-of-q", layer.getFileName().toString());

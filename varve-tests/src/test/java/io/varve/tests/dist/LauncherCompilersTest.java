@@ -35,6 +35,7 @@ class LauncherCompilersTest {
           "console",
           "copy receive",
           "copy send",
+          "copy verify",
           "copy serve",
           "disk adopt",
           "disk apply",

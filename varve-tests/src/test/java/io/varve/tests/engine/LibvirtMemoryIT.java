@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -65,6 +66,23 @@ class LibvirtMemoryIT {
       guest.awaitProgress();
       assertThat(Files.readString(guest.file())).doesNotContain("writing after");
       assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).isEqualTo(stored);
+
+      // In one call, while it runs and has another definition.
+      daemon.virsh("setmaxmem", "shop", "256M", "--config").ok();
+      VmRollbacks rollbacks = VmRollbacks.of(varve);
+      assertThat(rollbacks.definition("shop", "lunch")).contains("131072");
+      VmRollbacks.Spec all = new VmRollbacks.Spec("later", true, false, true, false);
+      assertThat(rollbacks.run("shop", "lunch", all).vm().status()).isEqualTo(VmStatus.RUNNING);
+      guest.awaitProgress();
+      guest.awaitProgress();
+      assertThat(Files.readString(guest.file())).doesNotContain("writing after");
+      assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).doesNotContain("262144");
+      assertThatExceptionOfType(RefusedException.class)
+          .isThrownBy(() ->
+              rollbacks.run("shop", "later", new VmRollbacks.Spec(null, true, false, false, false)))
+          .withMessageContaining("no memory");
+      guest.awaitProgress();
+
       daemon.virsh("destroy", "shop").ok();
       assertThat(GuestNumbers.requireWhole(scratch, file(varve, A), file(varve, B)))
           .isGreaterThan(last);

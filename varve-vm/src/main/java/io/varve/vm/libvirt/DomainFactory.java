@@ -55,6 +55,7 @@ final class DomainFactory implements VmFactory {
           for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
             StateFolders.install(copy.getValue(), copy.getKey());
           }
+          DisplayPasswords.keep(connection, address, builder.definition());
           connection.define(builder.definition().xml());
           return builder.changes();
         });

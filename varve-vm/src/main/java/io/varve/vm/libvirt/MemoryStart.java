@@ -20,6 +20,7 @@ record MemoryStart(Domain domain, SavedMemory memory) {
     Definition next = new StoredDefinition(domain).read();
     // A stored one may stand for what the host had to offer at the start.
     next.takeProcessor(Definition.parse(memory.definition()));
+    SavedImage.requireKnownEmulator(memory.file(), next);
     try {
       domain.connection().restore(memory.file(), next.xml());
     } catch (LibvirtException e) {
@@ -28,9 +29,8 @@ record MemoryStart(Domain domain, SavedMemory memory) {
       }
       throw new VmException(
           "libvirt cannot restore the memory of '%s': %s".formatted(domain.name(), e.getMessage()),
-          "If the definition differs from what it was at the snapshot, change it back: virsh edit '"
-              + domain.name()
-              + "'. Without its memory the guest boots: virsh start.",
+          "If the definition has changed since the snapshot, revert with --resume and"
+              + " --restore-definition. Without its memory the guest boots: virsh start.",
           e);
     }
   }

@@ -57,7 +57,7 @@ final class MemorySwitch {
       boolean runs = monitor.isRunning();
       if (!runs && !beside) {
         throw new VmException(
-            "this QEMU cannot save the memory of a paused VM and leave it paused",
+            "this QEMU cannot save the memory of a VM that is paused or was never started",
             "Resume the VM, or omit --memory.");
       }
       disks.prepare();

@@ -82,6 +82,10 @@ final class Migration {
       // The guest of QEMU 7 hangs for good where writing fails, or is ended, beside it.
       return false;
     }
+    if (monitor.ask("query-status").part("return").text("status").equals("prelaunch")) {
+      // QEMU 10 aborts if a background snapshot stops a VM that has never run.
+      return false;
+    }
     try {
       set("background-snapshot", true);
       return true;

@@ -77,6 +77,17 @@ class MemoryIT {
     setCapability("auto-converge", false);
   }
 
+  @Test
+  void aQemuThatHasNeverRunIsRefusedAndSurvives() throws IOException {
+    try (QemuGuest fresh = QemuGuest.start(setup.withDisks(layers.first()).withArguments("-S"));
+        RunningVm vm = new QmpLink().connect(fresh.monitor(0).toString())) {
+      SwitchOrder order = new SwitchOrder(false, folder.resolve("memory of nothing"));
+      assertThatThrownBy(() -> vm.switchTo(layers.over(vm), order))
+          .hasMessageContaining("never started");
+      assertThat(vm.state()).isNotEqualTo(VmState.OFF);
+    }
+  }
+
   private static void setCapability(String name, boolean state) throws IOException {
     try (Monitor monitor = Monitor.connect(guest.monitor(0), Patience.USUAL)) {
       monitor.ask(

@@ -11,6 +11,7 @@ import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -148,7 +149,7 @@ final class ChecksumFiles {
     if (!Files.isDirectory(folder(site))) {
       try {
         Ownership.createFolder(folder(site), site.folder());
-      } catch (java.nio.file.FileAlreadyExistsException _) {
+      } catch (FileAlreadyExistsException _) {
         // Another process has just created it.
       }
       Directories.flush(site.root());

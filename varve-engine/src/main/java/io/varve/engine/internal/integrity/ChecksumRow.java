@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// Records that a layer has checksums, and what their last verification found.
@@ -50,8 +51,7 @@ record ChecksumRow(
   }
 
   /// Does nothing if the layer has no checksums.
-  static void change(
-      CatalogTx tx, LayerRow layer, java.util.function.UnaryOperator<ChecksumRow> change) {
+  static void change(CatalogTx tx, LayerRow layer, UnaryOperator<ChecksumRow> change) {
     of(tx, layer).map(change).ifPresent(ROWS.in(tx, layer.pool())::put);
   }
 

@@ -21,11 +21,13 @@ import io.varve.image.storage.Zeros;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +42,7 @@ final class LayerReader implements Closeable {
   private final PoolSite site;
   private final Family family;
   private final LockMode lock;
-  private final java.util.SequencedMap<UUID, Qcow2Layer> open =
-      new LinkedHashMap<>(16, 0.75f, true);
+  private final SequencedMap<UUID, Qcow2Layer> open = new LinkedHashMap<>(16, 0.75f, true);
 
   LayerReader(PoolSite site, Family family, LockMode lock) {
     this.site = site;
@@ -54,7 +55,7 @@ final class LayerReader implements Closeable {
     return !(e instanceof ImageInUseException
         || e instanceof UnreplayedWritesException
         || e instanceof ChecksumFiles.Invalid
-        || (e instanceof java.nio.file.FileSystemException && !(e instanceof NoSuchFileException)));
+        || (e instanceof FileSystemException && !(e instanceof NoSuchFileException)));
   }
 
   static void requireDamage(IOException e) throws IOException {

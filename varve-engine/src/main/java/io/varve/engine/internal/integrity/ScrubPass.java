@@ -56,6 +56,7 @@ public final class ScrubPass {
   private int added;
   private long readBytes;
   private long totalBytes;
+  private long pausedMillis;
 
   public ScrubPass(Context context, PoolSite site, ScrubSpec spec) {
     this.context = context;
@@ -63,7 +64,7 @@ public final class ScrubPass {
     this.spec = spec;
     this.states = new StateFileChecksums(context, site);
     this.began = context.now();
-    this.rate = new JobRate(context.config().clock(), context.config().pause());
+    this.rate = new JobRate(this::rateClock, this::pause);
     rate.set(spec.bytesPerSecond());
   }
 
@@ -184,7 +185,11 @@ public final class ScrubPass {
   /// See [Integrity#update].
   public ScrubResult update() throws IOException {
     Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
-    List<LayerRow> pending = layers().stream().filter(row -> !covered.contains(row.id())).toList();
+    List<LayerRow> pending =
+        layers().stream()
+            .filter(row -> !covered.contains(row.id()))
+            .filter(row -> site.file(row).toFile().length() <= spec.largestLayer())
+            .toList();
     pending.forEach(layer -> totalBytes += site.file(layer).toFile().length());
     ChecksumBuilder builder = new ChecksumBuilder(context, site);
     for (LayerRow layer : pending) {
@@ -291,6 +296,16 @@ public final class ScrubPass {
 
   private Path file(UUID layer) {
     return site.file(PoolSite.fileName(layer));
+  }
+
+  /// Pauses count even if the clock was set back.
+  private Instant rateClock() {
+    return Instant.ofEpochMilli(Math.max(context.now(), began + pausedMillis));
+  }
+
+  private void pause(Duration time) {
+    context.config().pause().pause(time);
+    pausedMillis += time.toMillis();
   }
 
   void read(long bytes) {

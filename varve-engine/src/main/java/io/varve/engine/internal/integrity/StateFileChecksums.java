@@ -49,7 +49,7 @@ final class StateFileChecksums {
     List<StateFile> files = new ArrayList<>();
     for (SavedVmState state : StateFolder.of(context, site).all()) {
       String subject = "VM %s@%s".formatted(state.record().vm(), state.record().name());
-      for (Path file : state.contents()) {
+      for (Path file : state.contents().values()) {
         String name = state.record().id() + "/" + file.getFileName();
         Row row = context.read(tx -> ROWS.in(tx, site.row().id()).get(name)).orElse(null);
         files.add(new StateFile(file, name, subject, row));

@@ -50,6 +50,7 @@ final class LocalChanges implements SnapshotChanges {
       throws IOException {
     DiffSource source = DiffSource.open(parts, base, snapshot);
     try {
+      source.requireUndamaged(parts.context());
       return new LocalChanges(source, progress);
     } catch (IOException | RuntimeException e) {
       try (source) {

@@ -1,25 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.ChainExtent;
+import io.varve.image.diff.DiskDigest;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.function.UnaryOperator;
 
 /// An open snapshot of this home.
 final class LocalContent implements SnapshotContent {
   private final Sources.Opened opened;
+  private final Context context;
+  private final PoolSite site;
+
+  /// The ranges with known damage when it was opened, which are not read.
+  private final RangeSet damaged;
 
   LocalContent(EngineComponents parts, DiskAddress snapshot) {
+    this.context = parts.context();
+    Resolver.Found disk = parts.resolver().disk(snapshot);
+    this.site = disk.site();
+    KnownDamage known = new KnownDamage(context);
+    this.damaged =
+        context
+            .read(tx -> tx.snapshot(disk.disk().id(), Resolver.snapshotName(snapshot)))
+            .map(row -> Problems.guard(() -> known.in(disk.site(), row.layer())))
+            .orElse(RangeSet.NONE);
     this.opened =
         parts
             .verbs()
@@ -45,10 +68,27 @@ final class LocalContent implements SnapshotContent {
   @Override
   public void read(long offset, ByteBuffer dst) {
     requireInside(size(), offset, dst.remaining());
+    requireUndamaged(offset, dst.remaining());
     Problems.guard(() -> {
       opened.chain().read(GuestOffset.of(offset), dst);
       return true;
     });
+  }
+
+  private void requireUndamaged(long offset, long length) {
+    if (!damaged.isEmpty() && !damaged.within(RangeSet.of(offset, offset + length)).isEmpty()) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          "%d bytes at %d of a snapshot in pool '%s' include a damaged block"
+              .formatted(length, offset, site.row().name()),
+          Damage.cure(site.row().name()));
+    }
+  }
+
+  @Override
+  public String digest() {
+    return Problems.guard(
+        () -> HexFormat.of().formatHex(DiskDigest.of(opened.chain(), context.progress("digest"))));
   }
 
   @Override

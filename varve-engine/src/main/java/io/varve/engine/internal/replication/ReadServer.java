@@ -79,6 +79,7 @@ final class ReadServer {
         }
         wire.line("end");
       }
+      case "digest" -> wire.line("digest", content(line).digest());
       case "close" -> {
         LocalContent content = content(line);
         open.remove(line.number(1));

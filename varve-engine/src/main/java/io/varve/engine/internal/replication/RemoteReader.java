@@ -257,6 +257,18 @@ final class RemoteReader implements ReplicaReader {
       return extents;
     }
 
+    @Override
+    public String digest() {
+      return call(() -> {
+        wire.request("digest", handle);
+        Words line = wire.answer().expect("digest");
+        if (!line.raw(1).matches("[0-9a-f]{64}")) {
+          throw line.invalid();
+        }
+        return line.raw(1);
+      });
+    }
+
     private List<Extent> page(long from, long end) throws IOException {
       wire.request("map", handle, from, end - from);
       List<Extent> page = new ArrayList<>();

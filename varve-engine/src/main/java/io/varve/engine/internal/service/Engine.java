@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
@@ -39,6 +40,7 @@ import java.util.Set;
 /// The engine behind the facade.
 public final class Engine
     implements Varve,
+        VmRollbacks.Provider,
         Integrity.Provider,
         EngineViews,
         DiskHost.Provider,
@@ -115,6 +117,11 @@ public final class Engine
   @Override
   public Integrity integrity() {
     return new IntegrityImpl(parts);
+  }
+
+  @Override
+  public VmRollbacks rollbacks() {
+    return new VmRollbacksImpl(parts, vms);
   }
 
   @Override

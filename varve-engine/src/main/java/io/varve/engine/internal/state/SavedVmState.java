@@ -102,12 +102,4 @@ public record SavedVmState(StateRecord record, Path folder) {
     }
     return bytes;
   }
-
-  /// The memory, the definition and the file copies, as far as they exist. They never change.
-  public List<Path> contents() throws IOException {
-    List<Path> contents =
-        new ArrayList<>(List.of(folder.resolve(MEMORY), folder.resolve(DEFINITION)));
-    files().forEach(file -> contents.add(file.file()));
-    return contents.stream().filter(Files::isRegularFile).toList();
-  }
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.ReplicaComparison;
+import io.varve.api.copy.ReplicaComparisons;
+import io.varve.api.copy.VerifyReplicas;
+import io.varve.cli.ExitCode;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve copy verify`: compares both sides of a replication.
+@Command(
+    name = "verify",
+    description = {
+      "Compares snapshots with their replicas by digest.",
+      "Each side reads the whole snapshot, and only the digests cross the network. A remote"
+          + " replica needs the read key; see 'varve copy serve --help'.",
+      "",
+      "Exit code 0: all are equal. 1: one differs, or could not be compared.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  varve copy send shop usb",
+      "  varve copy verify shop",
+      "  varve copy verify shop usb --all"
+    })
+final class CopyVerify extends Action {
+  @Parameters(index = "0", paramLabel = "SOURCE", description = "a disk, pool or VM")
+  String what = "";
+
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "DEST",
+      description = "POOL or HOST:POOL (default: every replica)")
+  @Nullable String to;
+
+  @Option(names = "--all", description = "every snapshot that both sides have, not only the newest")
+  boolean all;
+
+  @Override
+  void run(Session session) {
+    ReplicaComparisons result =
+        session.call(CopyOperations.VERIFY, new VerifyReplicas(what, to, all));
+    List<String> lines = new ArrayList<>();
+    for (ReplicaComparison each : result.comparisons()) {
+      String subject = each.disk() + (each.snapshot() == null ? "" : "@" + each.snapshot());
+      if (each.problem() != null) {
+        lines.add(
+            "! %s: not compared%s: %s"
+                .formatted(subject, each.to() == null ? "" : " with " + each.to(), each.problem()));
+      } else if (each.equal()) {
+        lines.add("%s: equal to its replica in %s".formatted(subject, each.to()));
+      } else {
+        lines.add("! %s: differs from its replica in %s".formatted(subject, each.to()));
+        lines.add("  cure: find the damaged side by running on both: varve scrub");
+      }
+    }
+    session.answer(result, lines.isEmpty() ? List.of(what + " has no disks") : lines);
+    session.exitWith(result.ok() ? ExitCode.OK : ExitCode.ERROR);
+  }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.vm;
+
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmView;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Reverts a VM together with its memory or its stored definition. Every method may be called from
+/// any thread and throws [io.varve.engine.VarveException].
+public interface VmRollbacks {
+  /// Implemented by the engine.
+  interface Provider {
+    VmRollbacks rollbacks();
+  }
+
+  /// @param engine from [Varve#open], or a view
+  static VmRollbacks of(Varve engine) {
+    return ((Provider) engine).rollbacks();
+  }
+
+  /// @param keepAs first saves the current disks under this name
+  /// @param resume starts the guest from the snapshot's memory
+  /// @param restart boots the guest if it was running
+  /// @param definition replaces the VM's definition with the snapshot's
+  /// @param trusted skips the allow-list for a definition from a replica or a shared pool
+  record Spec(
+      @Nullable String keepAs,
+      boolean resume,
+      boolean restart,
+      boolean definition,
+      boolean trusted) {}
+
+  /// @param changes how the restored definition differs from the stored one
+  record Outcome(VmView vm, List<VmCloneChange> changes) {}
+
+  /// @throws io.varve.engine.NotFoundException if the VM has no such snapshot
+  void requireSnapshot(String vm, String snapshot);
+
+  /// Checks all that can be checked while the VM runs, and returns the changes that [#run] would
+  /// make to the stored definition.
+  List<VmCloneChange> preview(String vm, String snapshot, Spec spec);
+
+  /// Powers the VM off, reverts it, and starts it as requested. After a failure or a crash the VM
+  /// may be off; repeat the call then.
+  Outcome run(String vm, String snapshot, Spec spec);
+
+  /// The libvirt XML or QEMU command line that was stored with a snapshot.
+  String definition(String vm, String snapshot);
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.hook;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.Role;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.NameHook;
+import io.varve.api.hook.SetHook;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.SetSchedule;
+import io.varve.api.schedule.UpkeepEvent;
+import io.varve.api.schedule.UpkeepEventKind;
+import io.varve.engine.DiskAddress;
+import io.varve.ops.OpsBed;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class HooksTest {
+  @TempDir Path folder;
+  private Instant now = Instant.parse("2026-03-02T10:05:00Z");
+  private OpsBed bed;
+  private Path log;
+
+  @BeforeEach
+  void open() throws IOException {
+    bed = new OpsBed(folder, () -> now);
+    bed.pool("main", "shop");
+    bed.call(ScheduleOperations.SET, new SetSchedule("main", "24h", null, "100", null, null));
+    log = Files.createFile(folder.resolve("home/log"));
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+  }
+
+  private void hook(String name, HookEvent on, String command, boolean required) {
+    bed.call(HookOperations.SET, new SetHook(name, on, null, command, null, null, required));
+  }
+
+  private List<String> upkeepIn(Duration time) {
+    now = now.plus(time);
+    bed.write("main/shop", 0, 512);
+    return bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).events().stream()
+        .filter(event -> event.kind() == UpkeepEventKind.FAILED)
+        .map(UpkeepEvent::text)
+        .toList();
+  }
+
+  private int snapshots() {
+    return bed.varve().snapshots().list(DiskAddress.parse("main/shop")).size();
+  }
+
+  @Test
+  void hooksSurroundTheSnapshotsThatTheyMatch() throws IOException {
+    String record =
+        "echo $VARVE_HOOK_EVENT $VARVE_HOOK_DISKS $(ls ../main/layers | wc -l) $VARVE_HOOK_RESULT"
+            + " >> log";
+    hook("a", HookEvent.BEFORE_SNAPSHOT, record, false);
+    hook("b", HookEvent.AFTER_SNAPSHOT, record, false);
+    bed.call(
+        HookOperations.SET,
+        new SetHook("c", HookEvent.BEFORE_SNAPSHOT, "db*", record, null, null, false));
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, true));
+    assertThat(upkeepIn(Duration.ZERO)).isEmpty();
+    assertThat(Files.readAllLines(log))
+        .containsExactly("before-snapshot main/shop 1", "after-snapshot main/shop 2 taken");
+  }
+
+  @Test
+  void onlyARequiredHookPreventsTheSnapshot() {
+    hook("a", HookEvent.BEFORE_SNAPSHOT, "echo locked; exit 3", false);
+    hook("b", HookEvent.AFTER_SNAPSHOT, "echo $VARVE_HOOK_RESULT >> log", false);
+    assertThat(upkeepIn(Duration.ZERO)).containsExactly("hook 'a' failed: exit status 3: locked");
+    hook("a", HookEvent.BEFORE_SNAPSHOT, "exit 3", true);
+    assertThat(upkeepIn(Duration.ofHours(1)))
+        .containsExactly("no snapshot: hook 'a' failed: exit status 3");
+    assertThat(snapshots()).isEqualTo(1);
+    assertThat(log).hasContent("taken\nfailed");
+  }
+
+  @Test
+  void aHookThatHangsIsStopped() {
+    bed.call(
+        HookOperations.SET,
+        new SetHook("a", HookEvent.BEFORE_SNAPSHOT, null, "sleep 600", null, "1s", false));
+    assertThat(upkeepIn(Duration.ZERO)).containsExactly("hook 'a' was stopped after 1 s");
+    assertThat(snapshots()).isEqualTo(1);
+  }
+
+  @Test
+  void aLastingFailureIsSentOnceADayAndAnUndeliveredOneAgain() throws IOException {
+    hook("a", HookEvent.BEFORE_SNAPSHOT, "false", true);
+    hook("mail", HookEvent.FAILURE, "test -e up && cat >> log", false);
+    assertThat(upkeepIn(Duration.ZERO)).contains("hook 'mail' failed: exit status 1");
+    Files.createFile(folder.resolve("home/up"));
+    upkeepIn(Duration.ofHours(1));
+    upkeepIn(Duration.ofHours(1));
+    assertThat(Files.readAllLines(log))
+        .singleElement()
+        .asString()
+        .contains("\"subject\":\"main/shop\"");
+    upkeepIn(Duration.ofDays(1));
+    assertThat(Files.readAllLines(log)).hasSize(2);
+  }
+
+  @Test
+  void aWebhookGetsJsonAndItsUrlStaysOutOfTheAuditLog() throws Exception {
+    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      String url = "http://127.0.0.1:%d/token-123".formatted(server.getLocalPort());
+      bed.call(
+          HookOperations.SET, new SetHook("chat", HookEvent.FAILURE, null, null, url, null, false));
+      CompletableFuture<String> body = CompletableFuture.supplyAsync(() -> answer(server, 204));
+      bed.call(HookOperations.TEST, new NameHook("chat"));
+      assertThat(body.get()).contains("\"event\":\"test\"");
+      body = CompletableFuture.supplyAsync(() -> answer(server, 500));
+      assertThatThrownBy(() -> bed.call(HookOperations.TEST, new NameHook("chat")))
+          .hasMessageContaining("status 500");
+      body.get();
+    }
+    assertThat(bed.dispatcher().audit().read(0, 100).records().toString())
+        .contains("setHook")
+        .doesNotContain("token-123");
+  }
+
+  private static String answer(ServerSocket server, int status) {
+    try (Socket client = server.accept()) {
+      BufferedReader in = new BufferedReader(new InputStreamReader(client.getInputStream(), UTF_8));
+      String body = in.lines().filter(line -> line.startsWith("{")).findFirst().orElseThrow();
+      client
+          .getOutputStream()
+          .write("HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n".formatted(status).getBytes(UTF_8));
+      return body;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void onlyAnAdministratorSetsOneAndAWorldWritableOneIsNotRun() throws IOException {
+    SetHook request =
+        new SetHook("a", HookEvent.BEFORE_SNAPSHOT, null, "echo ran >> log", null, null, false);
+    assertThatThrownBy(() -> bed.call(OpsBed.token(Role.OPERATOR), HookOperations.SET, request))
+        .hasMessageContaining("admin");
+    bed.call(HookOperations.SET, request);
+    Files.setPosixFilePermissions(
+        folder.resolve("home/hooks/a.json"), PosixFilePermissions.fromString("rw-rw-rw-"));
+    assertThat(upkeepIn(Duration.ZERO)).singleElement().asString().contains("writable by everyone");
+    assertThat(log).isEmptyFile();
+  }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.Varve;
+import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import java.io.ByteArrayInputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+class ChecksumWorkerTest {
+  @TempDir Path root;
+
+  @Test
+  @Timeout(60)
+  void aSnapshotGetsItsChecksumsWithoutACommand() throws Exception {
+    List<String> log = new CopyOnWriteArrayList<>();
+    Path home = Files.createDirectory(root.resolve("home"));
+    try (Varve varve = Varve.open(EngineConfig.of(home, new MemoryCatalog()))) {
+      varve.pools().create(PoolSpec.virtual("p", root.resolve("p")));
+      varve.disks().create("p", "d", DiskSpec.of(1 << 20));
+      DiskAddress disk = DiskAddress.parse("p/d");
+      varve.data().write(disk, 0, new ByteArrayInputStream(new byte[] {1}), 1);
+      varve.snapshots().create(disk, "s", SnapshotKindChoice.AUTO);
+      assertThat(Integrity.of(varve).status("p").pending()).isEqualTo(1);
+      ChecksumWorker worker = new ChecksumWorker(varve, log::add, Duration.ofMillis(10));
+      worker.start();
+      try {
+        while (Integrity.of(varve).status("p").pending() > 0) {
+          Thread.sleep(10);
+        }
+      } finally {
+        worker.end();
+      }
+      assertThat(Integrity.of(varve).scrub(ScrubSpec.of("p")).verified()).isEqualTo(1);
+      assertThat(log).isEmpty();
+    }
+  }
+}

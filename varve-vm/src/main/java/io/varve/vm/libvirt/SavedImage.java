@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.engine.vm.VmException;
+import io.varve.ffi.libvirt.LibvirtException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// The definition inside a libvirt save image. libvirt runs its `<emulator>` to parse it, even if
+/// the domain gets another definition, and an image may come from a replica or a shared pool.
+final class SavedImage {
+  private static final int HEADER = 92;
+  private static final int LENGTH_AT = 20;
+  private static final int MAX_LENGTH = 16 << 20;
+  private static final Pattern INSTALLED =
+      Pattern.compile("/usr/(bin|libexec)/(kvm|qemu-kvm|qemu-system-\\w+)");
+
+  private SavedImage() {}
+
+  /// Refuses an image that names a program other than the domain's emulator or an installed QEMU.
+  static void requireKnownEmulator(Path image, Definition domain)
+      throws VmException, LibvirtException {
+    String xml = definition(image);
+    for (String emulator : xml == null ? List.<String>of() : emulators(Definition.parse(xml))) {
+      if (!emulators(domain).contains(emulator) && !INSTALLED.matcher(emulator).matches()) {
+        throw new VmException(
+            "the memory was saved by another emulator than the domain has: "
+                + AllowList.printable(emulator),
+            "If you trust that program, set it with virsh edit. Or boot the guest without its"
+                + " memory.");
+      }
+    }
+  }
+
+  private static List<String> emulators(Definition definition) {
+    return Xml.descendants(definition.root(), "devices", "emulator").stream()
+        .map(element -> element.getTextContent())
+        .toList();
+  }
+
+  /// Null if only root may read it, which shows that libvirt wrote it.
+  private static @Nullable String definition(Path image) throws VmException {
+    try {
+      if (!Files.isReadable(image) && Files.getAttribute(image, "unix:uid").equals(0)) {
+        return null;
+      }
+      try (InputStream in = Files.newInputStream(image)) {
+        ByteBuffer header = ByteBuffer.wrap(in.readNBytes(HEADER)).order(ByteOrder.nativeOrder());
+        int length = header.limit() == HEADER ? header.getInt(LENGTH_AT) : 0;
+        if (length <= 0 || length > MAX_LENGTH) {
+          throw new IOException("it is not a libvirt save image");
+        }
+        return new String(in.readNBytes(length), UTF_8).split("\0", 2)[0];
+      }
+    } catch (IOException e) {
+      throw new VmException(
+          "cannot read %s: %s".formatted(image, e.getMessage()),
+          "Boot the guest without its memory.",
+          e);
+    }
+  }
+}
