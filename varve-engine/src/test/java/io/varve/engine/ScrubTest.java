@@ -195,6 +195,19 @@ final class ScrubTest {
   }
 
   @Test
+  void aMoveToAnotherPoolKeepsTheChecksums() throws IOException {
+    integrity.update(ALL);
+    rot("s1", 5);
+    bed.varve.pools().create(PoolSpec.virtual("q", root.resolve("q")));
+    bed.varve.relocations().moveDisk(at("p/d"), "q", false, false);
+    assertThat(integrity.scrub(ScrubSpec.of("q")).damage())
+        .singleElement()
+        .matches(damage -> damage.summary().endsWith("q/d@s1"));
+    assertThat(damaged()).isEmpty();
+    assertThat(TestBed.files(bed.folder.resolve("checksums"))).isEmpty();
+  }
+
+  @Test
   void anOpenReaderSeesTheRepair() throws IOException {
     integrity.update(ALL);
     rot("s1", BLOCK + 9000);

@@ -108,6 +108,15 @@ final class StateFileChecksums {
     return context.read(tx -> ROWS.in(tx, site.row().id()).list());
   }
 
+  /// Copies the rows of the files that another pool has too.
+  void copyTo(PoolSite other) {
+    Path root = StateFolder.of(context, other).root();
+    List<Row> moved = rows().stream().filter(row -> Files.exists(root.resolve(row.name))).toList();
+    if (!moved.isEmpty()) {
+      context.write(tx -> moved.forEach(ROWS.in(tx, other.row().id())::put));
+    }
+  }
+
   /// Deletes the rows of files that no longer exist.
   void cleanUp() {
     Path root = StateFolder.of(context, site).root();

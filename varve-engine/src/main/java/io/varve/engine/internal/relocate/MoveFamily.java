@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.ChecksumTransfer;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Intent;
 import io.varve.engine.internal.journal.Journal;
@@ -247,6 +248,7 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
         RenameMarkers.note(target, disk, name);
       }
     }
+    ChecksumTransfer.run(context, from, target, rows.frozen());
     FamilyRows.only(context, target.site()).write(tx -> rows.insert(tx, target.site().row().id()));
   }
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.service;
 
-import io.varve.engine.vm.VmRollbacks;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -20,6 +18,7 @@ import io.varve.engine.Upkeep;
 import io.varve.engine.Varve;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.metadata.MetadataLogs;
@@ -34,6 +33,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
 import java.util.Set;
 

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolSite;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/// Gives another pool the checksums and the known damage of layers that move there with their ids.
+/// The source's copies are deleted by its next [ChecksumCleanup].
+public final class ChecksumTransfer {
+  private ChecksumTransfer() {}
+
+  /// Idempotent. The target already has the layers and their VM states.
+  public static void run(Context context, PoolSite from, Fence target, List<LayerRow> layers)
+      throws IOException {
+    PoolSite to = target.site();
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, from));
+    List<ChecksumRow> moved = new ArrayList<>();
+    for (LayerRow layer : layers) {
+      ChecksumRow row = rows.get(layer.id());
+      try {
+        new ChecksumFiles(to).write(target, new ChecksumFiles(from).combined(layer));
+      } catch (ChecksumFiles.Invalid e) {
+        // Without a row, the layer has no checksums yet.
+        row = row == null ? null : row.withDamage(row.damaged(), e.getMessage());
+      }
+      if (row != null) {
+        moved.add(row);
+      }
+    }
+    if (!moved.isEmpty()) {
+      context.write(tx -> moved.forEach(ChecksumRow.ROWS.in(tx, to.row().id())::put));
+    }
+    new StateFileChecksums(context, from).copyTo(to);
+  }
+}
