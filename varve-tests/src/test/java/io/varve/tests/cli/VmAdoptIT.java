@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.Varve;
+import io.varve.engine.EngineConfig;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.GuestConsole;
@@ -219,6 +224,39 @@ class VmAdoptIT {
     cli.ok("vm", "revert", "web@patched", "--yes");
     assertThat(content(bed.file("web"))).containsExactly(1, 2, 0, 0);
     bed.start("web");
+    cli.ok("doctor");
+  }
+
+  @Test
+  void aSecondRunCancelsTheBlockCopyOfAKilledOne() throws IOException {
+    Path base = image("base.raw", "-f", "raw");
+    Path file = image("db.qcow2", "-f", "qcow2", "-b", "base.raw", "-F", "raw");
+    qemu.ioRun(base, List.of("-f", "raw"), List.of("write -P 1 0 64k")).ok();
+    fill(file, 1, 2);
+    daemon.define("db", file);
+    bed.start("db");
+    Path home = bed.folder.resolve("home");
+    EngineConfig dying =
+        EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db")))
+            .withSteps((_, step) -> {
+              if (step.equals("pivot")) {
+                throw new LinkageError("killed");
+              }
+            });
+    VmAdoptSpec spec =
+        new VmAdoptSpec("libvirt:" + daemon.uri() + "#db", null, "p", List.of(), true, false);
+    try (Varve varve = Varve.open(dying)) {
+      assertThatThrownBy(() -> varve.relocations().adopt(spec)).hasMessage("killed");
+    }
+    assertThat(bed.virsh("dumpxml", "db")).contains("<mirror");
+    assertThat(cli.ok("vm", "show", "db").out()).contains("vm-adopt");
+
+    assertThat(adopt("db", "--copy")).contains("block copy", "snapshots: base");
+
+    bed.virsh("destroy", "db");
+    assertThat(bed.stored("db")).contains(bed.file("db").toString());
+    assertThat(content(bed.file("db"))).containsExactly(1, 2, 0, 0).isEqualTo(content(file));
+    assertThat(content(snapshot("db@base"))).containsExactly(1, 0, 0, 0);
     cli.ok("doctor");
   }
 
