@@ -148,6 +148,7 @@ page serve 's/^varve serve .*/systemctl enable --now varve-serve/'
 virsh destroy shop
 systemctl disable --now varve-serve
 page external-storage
+page move
 
 # A week by the clock, with a copy that follows to a small file system.
 mkdir /mnt/usb

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.varve.catalog.SqliteCatalog;
-import io.varve.engine.model.VmAdoptSpec;
-import io.varve.engine.Varve;
-import io.varve.engine.EngineConfig;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmAdoptSpec;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;

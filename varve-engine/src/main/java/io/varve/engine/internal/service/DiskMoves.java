@@ -110,7 +110,7 @@ final class DiskMoves {
         throw MovePlan.nameTaken(to, DiskAddress.parse(disk.to()).disk(), disk.from());
       }
       if (disk.device() == null) {
-        notes.add("a VM that is not defined in libvirt needs the new file from 'varve disk path'");
+        notes.add("without a registered libvirt VM, look up the new file with 'varve disk path'");
       }
     }
     long bytes = disks.stream().mapToLong(Relocation.Disk::copyBytes).sum();
