@@ -108,6 +108,24 @@ groups:
           summary: Disk {{ $labels.name }} has {{ $value }} layers
           description: Delete snapshots, or serve the disk with varve serve.
 
+      - alert: VarveClusterNoQuorum
+        expr: varve_cluster_quorum == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is not part of a live majority"
+          description: "Run: varve cluster status"
+
+      - alert: VarveClusterMemberDown
+        expr: varve_cluster_member_up == 0 unless varve_cluster_member_maintenance == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster member {{ $labels.host }} is down
+          description: "Run: varve cluster status"
+
       - alert: VarveMetricsIncomplete
         expr: varve_collector_failed == 1
         for: 30m

@@ -78,6 +78,19 @@ api copies '{"what":"main/shop","to":"nas:main","noSnapshot":true}'
 has 'main/shop@api' "$(nas snapshot find -H)"
 api pools/san/disks/db/snapshots '{"name":"api"}'
 
+# A cluster's etcd is a unit of its own, which a restart of the server leaves running.
+systemctl disable --now varve-serve
+varve cluster create --address 127.0.0.1
+[ "$(show varve-serve UnitFileState) $(show varve-etcd ActiveState)" = 'enabled active' ]
+etcd=$(show varve-etcd MainPID)
+systemctl restart varve-serve
+await varve cluster status
+[ "$(show varve-etcd MainPID)" = "$etcd" ]
+systemctl stop varve-etcd
+await varve cluster status
+varve cluster leave
+[ "$(show varve-etcd ActiveState)" != active ]
+
 # An upgrade restarts the server. Removal stops the units, and even a purge keeps all data.
 server=$(show varve-serve MainPID)
 /var/lib/dpkg/info/varve.postinst configure 0.0.1

@@ -34,8 +34,14 @@ tests:
       - {series: 'varve_disk_layers{name="good"}', values: 180x40}
       - {series: 'varve_collector_failed{name="bad"}', values: 1x40}
       - {series: 'varve_collector_failed{name="good"}', values: 0x40}
+      - {series: 'varve_cluster_quorum{name="bad"}', values: 0x40}
+      - {series: 'varve_cluster_quorum{name="good"}', values: 1x40}
+      - {series: 'varve_cluster_member_up{name="bad"}', values: 0x40}
+      - {series: 'varve_cluster_member_up{name="good"}', values: 0x40}
+      - {series: 'varve_cluster_member_maintenance{name="bad"}', values: 0x40}
+      - {series: 'varve_cluster_member_maintenance{name="good"}', values: 1x40}
     promql_expr_test:
       - expr: count by (name) (ALERTS{alertstate="firing"})
         eval_time: 2h
         exp_samples:
-          - {labels: '{name="bad"}', value: 11}
+          - {labels: '{name="bad"}', value: 13}

@@ -200,7 +200,7 @@ final class ClusterNode implements Cluster, Closeable {
 
   @Override
   public ClusterStore store() {
-    return new SealedStore(registry.keys(), new Seal(config().authority()), heartbeat::lease);
+    return new SealedStore(registry, new Seal(config().authority()), heartbeat::lease);
   }
 
   @Override

@@ -101,7 +101,8 @@ final class MemberRegistry {
     return view;
   }
 
-  private @Nullable Problem standing() {
+  /// Why this host does not count as a member, by the last read; null if it does.
+  @Nullable Problem standing() {
     if (!roster.admits(self)) {
       return ClusterProblems.noQuorum(
           "this host has been removed from the cluster, or etcd has lost its data",

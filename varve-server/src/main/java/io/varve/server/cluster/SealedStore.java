@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.cluster;
 
-import static io.varve.server.cluster.ClusterProblems.withQuorum;
-
 import io.varve.api.ApiException;
+import io.varve.api.Problem;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.server.etcd.EtcdKeys;
 import java.util.List;
@@ -12,13 +11,15 @@ import java.util.function.LongSupplier;
 
 /// The cluster's store in etcd.
 final class SealedStore implements ClusterStore {
+  private final MemberRegistry registry;
   private final EtcdKeys keys;
   private final Seal seal;
   private final LongSupplier lease;
 
   /// @param lease this host's, or 0 if it has none yet
-  SealedStore(EtcdKeys keys, Seal seal, LongSupplier lease) {
-    this.keys = keys;
+  SealedStore(MemberRegistry registry, Seal seal, LongSupplier lease) {
+    this.registry = registry;
+    this.keys = registry.keys();
     this.seal = seal;
     this.lease = lease;
   }
@@ -31,6 +32,15 @@ final class SealedStore implements ClusterStore {
   @Override
   public List<Entry> list(String prefix) {
     return withQuorum(() -> keys.list(prefix)).entries().stream().map(this::open).toList();
+  }
+
+  /// etcd checks revocations only for new connections, so a removed host stops by itself.
+  private <T> T withQuorum(ClusterProblems.EtcdCall<T> call) {
+    Problem problem = registry.standing();
+    if (problem != null) {
+      throw new ApiException(problem);
+    }
+    return ClusterProblems.withQuorum(call);
   }
 
   private Entry open(Entry entry) {

@@ -4,13 +4,18 @@ package io.varve.server.cluster;
 import io.varve.server.etcd.EtcdMembers;
 import io.varve.server.etcd.EtcdMembers.EtcdMember;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 
 /// Carries out this host's part of the [VoterPlan]. Thread-safe.
 final class VoterControl {
+  /// An etcd that cannot start must not change the members several times a second.
+  private static final Duration BETWEEN_ADDITIONS = Duration.ofSeconds(3);
+
   private final NodeContext node;
   private final MemberRegistry registry;
   private final EtcdMembers etcd;
+  private long added = System.nanoTime() - BETWEEN_ADDITIONS.toNanos();
 
   VoterControl(NodeContext node, MemberRegistry registry) {
     this.node = node;
@@ -52,9 +57,7 @@ final class VoterControl {
       case VoterPlan.Wait _ -> {
         return plan.isSettled();
       }
-      case VoterPlan.Add _ ->
-          node.etcd()
-              .join(node.config().etcdIdentity(), etcd.addLearner(self.address().etcdPeerUrl()));
+      case VoterPlan.Add _ -> add(self);
       case VoterPlan.Promote(EtcdMember member) -> promote(member, self);
       case VoterPlan.Remove(EtcdMember member) -> {
         node.log().line("removing etcd member " + member.peerUrl().getRawAuthority());
@@ -64,10 +67,16 @@ final class VoterControl {
     return false;
   }
 
+  private void add(HostRecord self) throws IOException {
+    if (System.nanoTime() - added > BETWEEN_ADDITIONS.toNanos()) {
+      added = System.nanoTime();
+      node.etcd().join(node.config().etcdIdentity(), etcd.addLearner(self.address().etcdPeerUrl()));
+    }
+  }
+
   private void promote(EtcdMember member, HostRecord self) throws IOException {
     // etcd counts a learner of a short log as caught up before it has ever answered.
-    if (!member.name().isEmpty()) {
-      etcd.promote(member);
+    if (!member.name().isEmpty() && etcd.promote(member)) {
       registry.gateway().prefer(self.address().etcdClientUrl());
       node.log().line("this host now votes");
     }

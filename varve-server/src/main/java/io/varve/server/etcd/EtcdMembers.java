@@ -31,9 +31,17 @@ public final class EtcdMembers {
     return members(gateway.once("cluster/member/add", ApiJson.tree(request)));
   }
 
-  /// etcd refuses until the learner has caught up.
-  public void promote(EtcdMember learner) throws IOException {
-    gateway.once("cluster/member/promote", ApiJson.tree(Map.of("ID", learner.id())));
+  /// Returns false if the learner has not caught up yet.
+  public boolean promote(EtcdMember learner) throws IOException {
+    try {
+      gateway.once("cluster/member/promote", ApiJson.tree(Map.of("ID", learner.id())));
+      return true;
+    } catch (IOException e) {
+      if (String.valueOf(e.getMessage()).contains("in sync with leader")) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   public void remove(EtcdMember member) throws IOException {

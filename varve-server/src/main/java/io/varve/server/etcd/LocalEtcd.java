@@ -25,12 +25,12 @@ public final class LocalEtcd {
   static final String DATA = "data";
   static final String LOG = "etcd.log";
 
-  private static final Duration BETWEEN_STARTS = Duration.ofSeconds(3);
+  private static final Duration BETWEEN_CHECKS = Duration.ofSeconds(3);
 
   private final Path directory;
   private final Path settings;
   private final EtcdLauncher launcher;
-  private long started = System.nanoTime() - BETWEEN_STARTS.toNanos();
+  private long checked = System.nanoTime() - BETWEEN_CHECKS.toNanos();
 
   public LocalEtcd(Path directory) throws IOException {
     this.directory = directory;
@@ -158,9 +158,11 @@ public final class LocalEtcd {
 
   /// Starts etcd if it is configured and not running. Returns true if it did.
   public synchronized boolean supervise() throws IOException {
-    if (!isConfigured()
-        || System.nanoTime() - started < BETWEEN_STARTS.toNanos()
-        || launcher.isRunning()) {
+    if (!isConfigured() || System.nanoTime() - checked < BETWEEN_CHECKS.toNanos()) {
+      return false;
+    }
+    checked = System.nanoTime();
+    if (launcher.isRunning()) {
       return false;
     }
     start();
@@ -168,7 +170,7 @@ public final class LocalEtcd {
   }
 
   private void start() throws IOException {
-    started = System.nanoTime();
+    checked = System.nanoTime();
     launcher.start(read());
   }
 

@@ -101,7 +101,8 @@ class ExternalClientsIT extends ApiTest {
     populate();
     String withoutServer = bed.local.ok("metrics").out();
     ToolRun.of(List.of("promtool", "check", "metrics"), folder, withoutServer).ok();
-    assertThat(Pattern.compile("varve_\\w+").matcher(Files.readString(RULES)).results())
+    // ClusterCommandsIT checks the series that only a cluster has.
+    assertThat(Pattern.compile("varve_(?!cluster_)\\w+").matcher(Files.readString(RULES)).results())
         .isNotEmpty()
         .allSatisfy(name -> assertThat(withoutServer).contains("\n" + name.group() + "{"));
   }

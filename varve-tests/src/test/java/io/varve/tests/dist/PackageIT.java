@@ -135,12 +135,12 @@ class PackageIT {
             """
             mkdir units
             for unit in root/usr/lib/systemd/system/*; do
-              sed "s#^ExecStart=#&$PWD/root#" $unit >units/${unit##*/}
+              sed "s#=/usr/bin/varve#=$PWD/root/usr/bin/varve#" $unit >units/${unit##*/}
             done
             systemd-analyze verify --man=no units/* 2>&1
             """,
             true);
-    assertThat(found).doesNotContain("varve-upkeep", "varve-serve");
+    assertThat(found).doesNotContain("varve-upkeep", "varve-serve", "varve-etcd");
   }
 
   /// In a container that boots systemd: the maintainer scripts, the timer, and what the commands
