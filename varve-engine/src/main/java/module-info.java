@@ -22,6 +22,9 @@ module io.varve.engine {
   exports io.varve.engine.policy;
   exports io.varve.engine.internal.host to
       io.varve.server;
+  exports io.varve.engine.recovery to
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.engine.replica to
       io.varve.cli,
       io.varve.ops,

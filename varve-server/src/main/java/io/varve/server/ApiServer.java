@@ -53,6 +53,7 @@ final class ApiServer implements Closeable {
   private @Nullable ListeningSocket local;
   private @Nullable TrackedRequests tracked;
   private @Nullable ConsoleService console;
+  private @Nullable LiveRestores restores;
   private @Nullable URI url;
 
   private ApiServer(ServeOptions options, @Nullable ListeningSocket network) {
@@ -118,6 +119,8 @@ final class ApiServer implements Closeable {
     membership.start(api);
     listeners.add(
         HttpListener.start(unix, null, HttpLimits.DEFAULT, api.apply(Authenticator.unixSocket())));
+    restores = new LiveRestores(varve, dispatcher, options.log());
+    restores.start();
     HttpsOptions https = options.https();
     if (https != null && network != null) {
       listen(https, network, page);
@@ -160,6 +163,9 @@ final class ApiServer implements Closeable {
     try (ListeningSocket _ = local;
         network;
         membership) {
+      if (restores != null) {
+        restores.close();
+      }
       if (tracked != null) {
         tracked.close();
       }

@@ -60,7 +60,8 @@ public final class LibvirtDaemon implements Closeable {
     // libvirt asks each QEMU that it finds for its abilities, which takes seconds.
     Files.createSymbolicLink(folder.resolve("bin/qemu-system-x86_64"), qemu);
     Files.createSymbolicLink(folder.resolve("bin/qemu-img"), require("qemu-img"));
-    for (String program : List.of("swtpm", "swtpm_setup", "swtpm_ioctl")) {
+    for (String program :
+        List.of("swtpm", "swtpm_setup", "swtpm_ioctl", "swtpm_cert", "certtool")) {
       Optional<Path> found = find(program);
       if (found.isPresent()) {
         Files.createSymbolicLink(folder.resolve("bin").resolve(program), found.get());

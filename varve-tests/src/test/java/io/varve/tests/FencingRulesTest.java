@@ -32,6 +32,7 @@ class FencingRulesTest {
           "ExportConfig",
           "FollowFiles",
           "FreezeNote",
+          "HomeRecords",
           "ImageFiles",
           "LegacyDisk",
           "LocalIntents",

@@ -85,6 +85,7 @@ class LayeringTest {
           ".diff",
           ".schedule",
           ".replication",
+          ".recovery",
           ".upgrade",
           ".legacy",
           ".service");

@@ -3,6 +3,7 @@ package io.varve.api.vm;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.varve.api.Doc;
+import io.varve.api.recovery.Verification;
 import java.util.List;
 
 @Doc("A VM with what its storage allows.")
@@ -13,6 +14,7 @@ public record VmDetails(
     @Doc("Snapshots whose memory fits the VM's current disks.") List<String> resumableSnapshots,
     @Doc("Devices that name a file of a pool which is not the active layer of a disk.")
         List<String> outdatedDevices,
+    @Doc("The latest boot test of each snapshot that has one.") List<Verification> verifications,
     @Doc(
             "Memory that is copied with the guest paused if a snapshot saves it; 0 if the "
                 + "guest keeps running.")

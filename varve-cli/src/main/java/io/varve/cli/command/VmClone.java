@@ -5,13 +5,11 @@ import io.varve.api.disk.DiskCopy;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
-import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
-import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
 import java.util.List;
@@ -101,12 +99,9 @@ final class VmClone extends Action {
       lines.add("  writable disks that were not cloned: " + String.join(", ", clone.left()));
     }
     List<String> listed = clone.left().stream().map(device -> "disk " + device).toList();
-    for (DefinitionChange change : clone.changes()) {
-      if (!listed.contains(change.item())) {
-        lines.add(
-            "  %s %s: %s".formatted(Enums.word(change.kind()), change.item(), change.detail()));
-      }
-    }
+    lines.addAll(
+        VmText.changes(
+            clone.changes().stream().filter(each -> !listed.contains(each.item())).toList()));
     clone.warnings().forEach(warning -> lines.add("  ! " + warning));
     lines.addAll(start(clone));
     return lines;

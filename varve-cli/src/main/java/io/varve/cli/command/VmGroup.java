@@ -40,6 +40,8 @@ import picocli.CommandLine.Parameters;
       VmResume.class,
       VmClone.class,
       VmMigrate.class,
+      VmVerify.class,
+      VmRestore.class,
       VmDelete.class,
     },
     footerHeading = "%nExamples:%n",
@@ -204,6 +206,7 @@ final class VmGroup {
       }
       List<String> lines = new ArrayList<>(VmText.lines(details.vm()));
       lines.addAll(VmText.snapshots(session, details));
+      lines.addAll(VmVerify.lines(session, details.verifications()));
       lines.addAll(VmText.oldPaths(details.vm(), details.outdatedDevices()));
       session.answer(details, lines);
     }

@@ -5,6 +5,7 @@ import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.TakenSnapshot;
 import io.varve.api.vm.Consistency;
+import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
@@ -99,6 +100,13 @@ final class VmText {
     for (String warning : warnings) {
       ("! " + warning).replace(". ", ".\n  ").lines().forEach(session::note);
     }
+  }
+
+  /// One line for each way in which a new definition differs from its original.
+  static List<String> changes(List<DefinitionChange> changes) {
+    return changes.stream()
+        .map(each -> "  %s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
+        .toList();
   }
 
   /// One line for each writable disk that an operation leaves out.

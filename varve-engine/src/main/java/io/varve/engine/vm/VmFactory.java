@@ -2,6 +2,8 @@
 package io.varve.engine.vm;
 
 import io.varve.engine.model.VmCloneChange;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 
 /// Creates one VM from a stored definition. Each call uses its own connection to the hypervisor.
@@ -18,6 +20,23 @@ public interface VmFactory {
   /// @throws VmException if the name is taken, or if files would be replaced under a running VM
   List<VmCloneChange> define(NewVm vm) throws VmException;
 
+  /// Like [#define], for disks whose backing file may be unavailable for a while. A request that
+  /// fails pauses the guest, which does not see the error.
+  void definePausing(NewVm vm) throws VmException;
+
+  /// Undoes what [#definePausing] has added to the stored definition.
+  void resetErrorPolicy(NewVm vm) throws VmException;
+
+  /// Repeats the failed requests of a guest that a disk error has paused. Does nothing otherwise.
+  void resumeAfterDiskError() throws VmException;
+
+  /// Lets the VM's process, and no other unprivileged user, connect to a socket.
+  void grantAccess(Path socket) throws VmException;
+
   /// Starts the VM unless it is running or paused.
   void start() throws VmException;
+
+  /// Runs the VM without a network until its guest has booted, and removes it. Nothing is defined,
+  /// and the VM ends with this process at the latest.
+  BootTest.Result boot(NewVm vm, BootTest test) throws IOException;
 }

@@ -48,6 +48,8 @@ import java.util.Optional;
 ///   [#free]
 /// @param freePool `int virStoragePoolFree(virStoragePoolPtr pool)`
 /// @param define `virDomainPtr virDomainDefineXML(virConnectPtr conn, const char *xml)`
+/// @param createTransient `virDomainPtr virDomainCreateXML(virConnectPtr conn, const char *xmlDesc,
+///   unsigned int flags)`
 /// @param capabilities `char *virConnectGetCapabilities(virConnectPtr conn)`, for [#free]
 /// @param restore `int virDomainRestoreFlags(virConnectPtr conn, const char *from, const char
 ///   *dxml, unsigned int flags)`
@@ -127,6 +129,7 @@ record Library(
     MethodHandle poolXml,
     MethodHandle freePool,
     MethodHandle define,
+    MethodHandle createTransient,
     MethodHandle capabilities,
     MethodHandle restore,
     MethodHandle freeDomain,
@@ -201,6 +204,7 @@ record Library(
         returnsPointer(libvirt, "virStoragePoolGetXMLDesc", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virStoragePoolFree", ADDRESS),
         returnsPointer(libvirt, "virDomainDefineXML", ADDRESS, ADDRESS),
+        returnsPointer(libvirt, "virDomainCreateXML", ADDRESS, ADDRESS, JAVA_INT),
         returnsPointer(libvirt, "virConnectGetCapabilities", ADDRESS),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),

@@ -15,6 +15,9 @@ public final class LibvirtConnection implements AutoCloseable {
   /// `VIR_DOMAIN_SAVE_RUNNING`
   private static final int RESTORE_RUNNING = 2;
 
+  /// `VIR_DOMAIN_START_AUTODESTROY`
+  private static final int AUTODESTROY = 2;
+
   private final Library library;
   private MemorySegment pointer;
 
@@ -150,6 +153,19 @@ public final class LibvirtConnection implements AutoCloseable {
       library.free(
           library.freeDomain(),
           library.pointer(() -> (MemorySegment) library.define().invokeExact(connection, text)));
+    }
+  }
+
+  /// Starts a domain without storing its definition. libvirt destroys it when this connection ends.
+  public LibvirtDomain startTransient(String xml) throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(xml);
+      return new LibvirtDomain(
+          library,
+          library.pointer(() ->
+              (MemorySegment)
+                  library.createTransient().invokeExact(connection, text, AUTODESTROY)));
     }
   }
 

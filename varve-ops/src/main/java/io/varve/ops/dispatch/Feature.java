@@ -15,6 +15,8 @@ import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
+import io.varve.ops.recovery.RestoreHandlers;
+import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
@@ -37,6 +39,7 @@ enum Feature {
   SCRUB,
   HOOK,
   POOL,
+  RECOVERY,
   SCHEDULE,
   SHARING,
   SYSTEM,
@@ -61,6 +64,10 @@ enum Feature {
       case SCRUB -> ScrubHandlers.register(handlers);
       case HOOK -> HookHandlers.register(handlers);
       case POOL -> PoolHandlers.register(handlers);
+      case RECOVERY -> {
+        RestoreHandlers.register(handlers);
+        VerificationHandlers.register(handlers);
+      }
       case SCHEDULE -> ScheduleHandlers.register(handlers);
       case SHARING -> SharingHandlers.register(handlers);
       case SYSTEM -> SystemHandlers.register(handlers);

@@ -3,6 +3,7 @@ package io.varve.ops.metrics;
 
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
+import io.varve.api.recovery.VerificationSchedule;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
@@ -17,6 +18,8 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Verifications;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
@@ -26,6 +29,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
 import java.io.File;
 import java.time.Duration;
@@ -33,6 +37,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -74,6 +79,7 @@ public final class MetricsCollector {
     attempt("disks", () -> Migrations.of(varve).list().forEach(this::migration));
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
+    attempt("recovery", this::recovery);
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
     return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
   }
@@ -209,6 +215,30 @@ public final class MetricsCollector {
           Metric.REPLICA_UPDATED_TIMESTAMP_SECONDS,
           labels,
           Objects.requireNonNullElse(copy.last(), Instant.EPOCH));
+    }
+  }
+
+  private void recovery() {
+    Map<Map<String, String>, Boolean> failing = new LinkedHashMap<>();
+    Map<Map<String, String>, Instant> passed = new LinkedHashMap<>();
+    for (Verifications.Result result : Verifications.of(varve).results()) {
+      Map<String, String> labels = Map.of("pool", result.pool(), "vm", result.vm());
+      failing.put(labels, !result.passed());
+      if (result.passed()) {
+        passed.put(labels, result.time());
+      }
+    }
+    failing.forEach((labels, yes) -> add(Metric.VM_VERIFY_FAILED, labels, yes));
+    passed.forEach((labels, time) -> add(Metric.VM_VERIFIED_TIMESTAMP_SECONDS, labels, time));
+    for (Restores.Pending each : Restores.of(varve).pending()) {
+      add(
+          Metric.VM_RESTORE_INTERRUPTED,
+          Map.of("pool", each.pool(), "vm", each.name()),
+          !each.active());
+    }
+    for (VerificationSchedule each : VerificationHandlers.schedules(context)) {
+      String name = each.pool() == null ? each.vm() : each.pool() + "/" + each.vm();
+      add(Metric.SCHEDULE_FAILED, Map.of("kind", "verify", "name", name), each.problem() != null);
     }
   }
 

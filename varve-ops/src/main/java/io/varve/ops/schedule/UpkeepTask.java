@@ -10,6 +10,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.recovery.Verifications;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
@@ -177,6 +178,16 @@ final class UpkeepTask {
           () -> jobs.addAll(varve.jobs().runAll(each, (what, e) -> failed(each, what + ": ", e))));
     }
     scrub();
+    attempt(
+        "boot tests",
+        () ->
+            Verifications.of(varve)
+                .runDue(
+                    pool,
+                    event -> {
+                      report(event);
+                      audit.scheduled(event);
+                    }));
     return jobs;
   }
 

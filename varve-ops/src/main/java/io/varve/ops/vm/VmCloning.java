@@ -6,16 +6,12 @@ import io.varve.api.export.AttachDisk;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
-import io.varve.api.vm.DefinitionChange;
-import io.varve.api.vm.DefinitionChangeKind;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CloneOutcome;
-import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.image.words.ShellWord;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.clone.CloneNames;
 import io.varve.ops.disk.DiskResults;
@@ -48,17 +44,12 @@ final class VmCloning {
               clone.disks().stream().map(DiskResults::copy).toList(),
               clone.files().stream().map(Path::toString).toList(),
               clone.left(),
-              clone.changes().stream().map(VmCloning::change).toList(),
+              VmResults.changes(clone.changes()),
               served,
               warnings,
               clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null));
     }
     return new ClonedVms(clones);
-  }
-
-  static DefinitionChange change(VmCloneChange change) {
-    return new DefinitionChange(
-        Enums.convert(change.kind(), DefinitionChangeKind.class), change.item(), change.detail());
   }
 
   /// The clone of a served VM is served too. If that fails, it still works with its files.

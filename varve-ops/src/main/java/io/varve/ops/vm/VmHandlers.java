@@ -28,6 +28,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.snapshot.Remarks;
 import io.varve.ops.snapshot.SnapshotResults;
@@ -108,6 +109,7 @@ public final class VmHandlers {
         external,
         VmResults.resumableSnapshots(vm),
         outdatedDevices(vm, folders),
+        VerificationHandlers.ofDisks(varve, VmResults.disksInPools(vm)),
         mayPause ? varve.vms().standstillBytes(vm.name()) : 0);
   }
 

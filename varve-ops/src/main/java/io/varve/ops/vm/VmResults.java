@@ -2,12 +2,15 @@
 package io.varve.ops.vm;
 
 import io.varve.api.vm.Consistency;
+import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.DefinitionChangeKind;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
@@ -62,6 +65,14 @@ public final class VmResults {
   static List<ExcludedDisk> excluded(List<io.varve.engine.model.ExcludedDisk> disks) {
     return disks.stream()
         .map(disk -> new ExcludedDisk(device(disk.device()), disk.source(), disk.writable()))
+        .toList();
+  }
+
+  public static List<DefinitionChange> changes(List<VmCloneChange> changes) {
+    return changes.stream()
+        .map(each ->
+            new DefinitionChange(
+                Enums.convert(each.kind(), DefinitionChangeKind.class), each.item(), each.detail()))
         .toList();
   }
 

@@ -108,7 +108,7 @@ final class VmReverts {
         confirm,
         state.recoverableFor().toSeconds(),
         pauseBytes,
-        changes.stream().map(VmCloning::change).toList());
+        VmResults.changes(changes));
   }
 
   RevertedVm run() {
@@ -144,7 +144,7 @@ final class VmReverts {
         files,
         recoverable,
         micros,
-        outcome.changes().stream().map(VmCloning::change).toList());
+        VmResults.changes(outcome.changes()));
   }
 
   private VmRollbacks.Outcome revert() {

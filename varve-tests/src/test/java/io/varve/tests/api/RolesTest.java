@@ -53,12 +53,14 @@ class RolesTest extends ApiTest {
           completeMigration announceMigration describeMigratingVm confirmArrival
           unregisterMigratedVm handOverDisks
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
+          scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
           """);
   private static final Set<String> OPERATOR =
       words(
           """
           moveDisk moveVm
           abortMigration finishMigration migrateVm prepareMigration
+          verifyVm
           attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 /// a directory that stands in for `/`. `varve` runs in this process; bash runs everything else.
 ///
 /// The other host of the replication examples is a second Varve home in the same directory.
-final class GuideHost implements Closeable {
+final class GuideHost implements GuideIT.Host, Closeable {
   private static final Pattern ABSOLUTE =
       Pattern.compile("(?<![\\w/])/(srv|mnt|backup|tmp|run|var/lib)/");
   private static final Pattern DISK_PATH = Pattern.compile("\\$\\(varve disk path (\\S+)\\)");
@@ -92,7 +92,8 @@ final class GuideHost implements Closeable {
   /// Runs a command as the manual prints it.
   ///
   /// @param host empty for the VM host
-  Result run(String host, String printed) throws IOException {
+  @Override
+  public Result run(String host, String printed) throws IOException {
     handOverFiles();
     String command = localized(printed);
     Result result =
@@ -209,7 +210,8 @@ final class GuideHost implements Closeable {
   /// Does what the guest of a VM would do.
   ///
   /// @param action `write` for a domain of libvirt, `poweroff` for a plain QEMU
-  void guest(String action, String vm) throws IOException {
+  @Override
+  public void guest(String action, String vm) throws IOException {
     switch (action) {
       case "write" -> {
         // Through QEMU, into blocks that the file system does not use.

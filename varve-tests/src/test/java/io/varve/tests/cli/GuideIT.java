@@ -31,6 +31,13 @@ class GuideIT {
 
   private static LibvirtDaemon libvirt;
 
+  /// Where the examples of a page run.
+  interface Host {
+    GuideHost.Result run(String host, String printed) throws IOException;
+
+    void guest(String action, String vm) throws IOException;
+  }
+
   @BeforeAll
   static void startLibvirt() throws IOException {
     libvirt = LibvirtDaemon.start();
@@ -67,7 +74,8 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    assertWork("g", pages);
+    // DisasterRecoveryIT types that page, on a host of its own.
+    assertWork("g", pages.stream().filter(page -> !page.endsWith("disaster-recovery.md")).toList());
   }
 
   private static void assertWork(String directory, List<Path> pages) throws IOException {
@@ -84,7 +92,7 @@ class GuideIT {
 
   /// Returns the outputs that differ. A command that fails ends the test, unless the page shows an
   /// error message for it.
-  private static List<String> run(GuideHost host, Path file) throws IOException {
+  static List<String> run(Host host, Path file) throws IOException {
     GuidePage page = new GuidePage(file);
     assertThat(page.steps()).as("examples in %s", file).isNotEmpty();
     List<String> differences = new ArrayList<>();

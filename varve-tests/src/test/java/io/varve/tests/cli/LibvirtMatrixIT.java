@@ -226,7 +226,8 @@ class LibvirtMatrixIT {
       Path keys = bed.image("tpm/tpm2-00.permall");
       // The TPM needs swtpm and libvirt 10.10, as under dev/with-libvirt-backports.
       String device =
-          bed.virsh("domcapabilities").contains("<value>emulator</value>")
+          !bed.virsh("version", "--daemon").matches("(?s).*daemon: (9|10\\.\\d)\\..*")
+                  && bed.virsh("domcapabilities").contains("<value>emulator</value>")
               ? "<tpm><backend type='emulator'><source type='dir' path='%s'/></backend></tpm>"
               : "";
       for (String vm : List.of("web", "old-clone")) {

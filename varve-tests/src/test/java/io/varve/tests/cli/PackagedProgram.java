@@ -23,9 +23,15 @@ final class PackagedProgram {
   /// @param folder for the catalog, and what the program prints
   PackagedProgram(Path folder) {
     this.folder = folder;
+    launcher = launcher();
+  }
+
+  /// Skips the test where nothing is packaged.
+  static Path launcher() {
     String home = System.getProperty("varve.home", "");
-    launcher = Path.of(home, "bin", "varve");
+    Path launcher = Path.of(home, "bin", "varve").toAbsolutePath();
     assumeTrue(Files.exists(launcher), "nothing is packaged in " + home);
+    return launcher;
   }
 
   /// Runs a line of bash in which `varve` is the program.

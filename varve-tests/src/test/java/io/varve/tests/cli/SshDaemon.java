@@ -106,6 +106,12 @@ final class SshDaemon implements Closeable {
         .formatted(folder, folder);
   }
 
+  /// Like [#client], and every host and user name leads to this daemon.
+  String clientForAnyName() {
+    return "%s -o HostName=127.0.0.1 -p %d -l %s"
+        .formatted(client(), port, System.getProperty("user.name"));
+  }
+
   String place(String pool) {
     return "ssh://127.0.0.1:%d/%s".formatted(port, pool);
   }

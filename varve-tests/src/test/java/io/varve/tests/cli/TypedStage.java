@@ -24,9 +24,9 @@ final class TypedStage implements AutoCloseable {
   /// What a VM or a host of its own, or much time, would take: tests of those verbs do that.
   private static final Pattern ELSEWHERE =
       Pattern.compile(
-          "varve (demo|console|cluster (?!status)|host|vm (add|adopt|migrate|release|resume)|\\w+"
-              + " (receive|send .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot"
-              + " web@|--undefine)).*");
+          "varve (demo|console|cluster (?!status)|host|vm"
+              + " (add|verify|restore|adopt|migrate|release|resume)|\\w+ (receive|send"
+              + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|--undefine)).*");
 
   /// They leave the stage as it was.
   private static final Pattern LOOKS =

@@ -58,6 +58,7 @@ class LauncherCompilersTest {
           "snapshot files",
           "vm adopt",
           "vm release",
+          "vm restore",
           "upkeep");
 
   @TempDir static Path jdk;

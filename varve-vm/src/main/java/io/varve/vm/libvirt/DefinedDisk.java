@@ -188,7 +188,7 @@ record DefinedDisk(Element element) {
     return Xml.text(copy);
   }
 
-  private Element driver() {
+  Element driver() {
     return Xml.child(element, "driver").orElseGet(() -> Xml.add(element, "driver"));
   }
 

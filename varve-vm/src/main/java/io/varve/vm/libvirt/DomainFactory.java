@@ -2,10 +2,12 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
@@ -17,9 +19,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
+import org.w3c.dom.Element;
 
 /// Defines and starts the domain of one address.
 final class DomainFactory implements VmFactory {
+  private static final List<String> ERROR_POLICIES = List.of("error_policy", "rerror_policy");
+
   /// Opens a connection to the daemon.
   interface Connector {
     LibvirtConnection open() throws VmException;
@@ -48,13 +54,21 @@ final class DomainFactory implements VmFactory {
 
   @Override
   public List<VmCloneChange> define(NewVm vm) throws VmException {
+    return define(vm, _ -> {});
+  }
+
+  @Override
+  public void definePausing(NewVm vm) throws VmException {
+    define(vm, disk -> ERROR_POLICIES.forEach(name -> disk.driver().setAttribute(name, "stop")));
+  }
+
+  private List<VmCloneChange> define(NewVm vm, Consumer<DefinedDisk> edit) throws VmException {
     return call(
         "define",
         connection -> {
           DomainBuilder builder = build(connection, vm);
-          for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
-            StateFolders.install(copy.getValue(), copy.getKey());
-          }
+          vm.disks().keySet().forEach(device -> builder.definition().disk(device).ifPresent(edit));
+          install(builder);
           DisplayPasswords.keep(connection, address, builder.definition());
           connection.define(builder.definition().xml());
           return builder.changes();
@@ -62,17 +76,103 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
+  public void resetErrorPolicy(NewVm vm) throws VmException {
+    Definition original = new DomainBuilder(vm).definition();
+    onDomain(
+        "define",
+        domain -> {
+          StoredDefinition stored = new StoredDefinition(domain);
+          Definition definition = stored.read();
+          for (String device : vm.disks().keySet()) {
+            Element before = original.disk(device).orElseThrow().driver();
+            definition
+                .disk(device)
+                .map(DefinedDisk::driver)
+                .ifPresent(driver -> {
+                  ERROR_POLICIES.forEach(driver::removeAttribute);
+                  ERROR_POLICIES.stream()
+                      .filter(before::hasAttribute)
+                      .forEach(name -> driver.setAttribute(name, before.getAttribute(name)));
+                });
+          }
+          stored.write(definition);
+        });
+  }
+
+  @Override
+  public void resumeAfterDiskError() throws VmException {
+    onDomain(
+        "resume",
+        domain -> {
+          if (domain.calls().isPausedByDiskError()) {
+            domain.calls().resume();
+          }
+        });
+  }
+
+  @Override
+  public void grantAccess(Path socket) throws VmException {
+    onDomain(
+        "inspect",
+        domain -> {
+          Optional<QemuUser> user =
+              QemuUser.of(domain.now(), domain.connection().capabilities(), address.uri());
+          if (user.isPresent()) {
+            user.get().take(socket);
+          }
+        });
+  }
+
+  @Override
   public void start() throws VmException {
-    call(
+    onDomain(
         "start",
+        domain -> {
+          if (domain.state() == VmState.OFF) {
+            domain.calls().start();
+          }
+        });
+  }
+
+  private interface DomainCall {
+    void run(Domain domain) throws VmException, LibvirtException;
+  }
+
+  private void onDomain(String action, DomainCall call) throws VmException {
+    call(
+        action,
         connection -> {
           try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
-            if (domain.state() == LibvirtState.SHUTOFF) {
-              domain.start();
-            }
+            call.run(new Domain(domain.name(), connection, domain));
             return true;
           }
         });
+  }
+
+  @Override
+  public BootTest.Result boot(NewVm vm, BootTest test) throws IOException {
+    DomainBuilder builder = new DomainBuilder(vm);
+    builder.identify(address.domain(), test.uuid().toString());
+    builder.firmware(FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS), test.variables());
+    builder.tpm(folders, test.uuid().toString());
+    TestBoot.isolate(builder, test);
+    requirePlaces(builder, true);
+    try (LibvirtConnection connection = connector.open()) {
+      install(builder);
+      return new TestBoot(connection, daemon, test).run(builder);
+    } catch (LibvirtException e) {
+      throw refusal("test", e);
+    }
+  }
+
+  private void install(DomainBuilder builder) throws VmException {
+    try {
+      for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
+        StateFolders.install(copy.getValue(), copy.getKey());
+      }
+    } catch (IOException e) {
+      throw noAccess(e);
+    }
   }
 
   /// The domain that the address names now.
@@ -160,21 +260,28 @@ final class DomainFactory implements VmFactory {
       return daemon.answer(() -> {
         try (connection) {
           return call.run(connection);
-        } catch (VmException e) {
+        } catch (VmException | LibvirtException e) {
           throw e;
         } catch (IOException e) {
-          throw new VmException(
-              "cannot store the UEFI variables or TPM state of '%s': %s"
-                  .formatted(address.domain(), e),
-              "Run Varve as root, or as the user of a session daemon.",
-              e);
+          throw noAccess(e);
         }
       });
     } catch (LibvirtException e) {
-      throw new VmException(
-          "libvirt cannot %s '%s': %s".formatted(action, address.domain(), e.getMessage()),
-          Refusal.cure(e),
-          e);
+      throw refusal(action, e);
     }
+  }
+
+  private VmException noAccess(IOException e) {
+    return new VmException(
+        "cannot store the UEFI variables or TPM state of '%s': %s".formatted(address.domain(), e),
+        "Run Varve as root, or as the user of a session daemon.",
+        e);
+  }
+
+  private VmException refusal(String action, LibvirtException e) {
+    return new VmException(
+        "libvirt cannot %s '%s': %s".formatted(action, address.domain(), e.getMessage()),
+        Refusal.cure(e),
+        e);
   }
 }

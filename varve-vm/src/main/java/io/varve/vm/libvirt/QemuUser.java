@@ -8,6 +8,7 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -78,6 +79,19 @@ record QemuUser(int uid, String group, Set<Integer> groups) {
 
   private static Optional<Integer> number(Stream<String> words) {
     return words.filter(word -> word.matches("\\d+")).map(Integer::parseUnsignedInt).findFirst();
+  }
+
+  /// Makes a socket private to this user.
+  void take(Path socket) throws VmException {
+    try {
+      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
+      Files.setAttribute(socket, "unix:uid", uid);
+    } catch (IOException e) {
+      throw new VmException(
+          "cannot give %s to QEMU's user %d: %s".formatted(socket, uid, e),
+          "Run Varve as root.",
+          e);
+    }
   }
 
   /// Refuses if file permissions keep this user from connecting. AppArmor and SELinux are not

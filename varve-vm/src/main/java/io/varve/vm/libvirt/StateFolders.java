@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
@@ -47,30 +45,16 @@ record StateFolders(Path nvram, Path swtpm) {
   /// Copies a file atomically and durably. It gets the owner of its directory; a system daemon
   /// changes that when it starts the domain.
   static void install(Path saved, Path target) throws IOException {
-    Path folder = target.resolveSibling("");
-    createFolder(folder);
-    Path staged = folder.resolve("." + target.getFileName() + ".new");
-    Files.deleteIfExists(staged);
-    Files.createFile(
-        staged, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-    try (FileChannel out =
-        FileChannel.open(
-            staged, StandardOpenOption.WRITE, java.nio.file.LinkOption.NOFOLLOW_LINKS)) {
-      Files.copy(saved, Channels.newOutputStream(out));
-      out.force(true);
-    }
-    inheritOwner(staged);
-    Files.move(staged, target, StandardCopyOption.ATOMIC_MOVE);
-    flush(folder);
+    createFolder(target.resolveSibling(""));
+    AtomicFile.of(target).preparedBy(StateFolders::inheritOwner).write(Files.readAllBytes(saved));
   }
 
   private static void createFolder(Path folder) throws IOException {
     if (!Files.isDirectory(folder)) {
       createFolder(folder.resolveSibling(""));
-      Files.createDirectory(folder);
+      AtomicFile.createFolder(folder);
       Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwx--x--x"));
       inheritOwner(folder);
-      flush(folder.resolveSibling(""));
     }
   }
 
@@ -78,15 +62,8 @@ record StateFolders(Path nvram, Path swtpm) {
     Path folder = file.resolveSibling("");
     if (Files.getAttribute(file, "unix:uid").equals(0)) {
       for (String id : List.of("unix:gid", "unix:uid")) {
-        Files.setAttribute(
-            file, id, Files.getAttribute(folder, id), java.nio.file.LinkOption.NOFOLLOW_LINKS);
+        Files.setAttribute(file, id, Files.getAttribute(folder, id), LinkOption.NOFOLLOW_LINKS);
       }
-    }
-  }
-
-  private static void flush(Path folder) throws IOException {
-    try (FileChannel channel = FileChannel.open(folder)) {
-      channel.force(true);
     }
   }
 }

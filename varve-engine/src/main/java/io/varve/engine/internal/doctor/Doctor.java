@@ -52,6 +52,7 @@ public final class Doctor {
           PoolSite.WORK,
           RenameMarkers.FOLDER,
           PoolSite.RECEIVING,
+          PoolSite.RESTORING,
           SetAside.FOLDER);
 
   private final EngineComponents parts;

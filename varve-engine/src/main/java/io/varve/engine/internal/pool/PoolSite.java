@@ -27,6 +27,10 @@ public record PoolSite(PoolRow row) {
   public static final String CHECKSUMS = "checksums";
   public static final String WORK = "work";
   public static final String RECEIVING = "receiving";
+
+  /// The folder of the overlays that guests write to during a live restore.
+  public static final String RESTORING = "restoring";
+
   public static final String SUFFIX = ".qcow2";
 
   /// The suffix of a file that is being created. Nothing reads it, and recovery deletes it.

@@ -7,6 +7,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
@@ -69,6 +70,7 @@ final class SourceSnapshots {
 
   /// @param force take a snapshot even if the disks are unchanged
   Selection select(Copies.Snapshotting policy, boolean force) throws IOException {
+    group.disks().forEach(disk -> RestoreRow.requireComplete(context, disk.disk()));
     List<String> warnings = new ArrayList<>();
     Map<String, SnapshotView> existing = existing(warnings);
     boolean complete = warnings.isEmpty();

@@ -7,6 +7,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.merge.TakenSnapshot;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
@@ -38,6 +39,9 @@ final class DiskMoments {
 
   /// @param source a snapshot is answered as it is
   DiskMoment of(DiskAddress source) throws IOException {
+    if (source.snapshot() == null) {
+      RestoreRow.requireComplete(parts.context(), parts.resolver().disk(source).disk());
+    }
     if (source.snapshot() != null || !parts.verbs().opening(source, this::isWritten)) {
       return new Unchanged(source);
     }

@@ -23,8 +23,12 @@ import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.EngineServices;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.recovery.RestoresImpl;
+import io.varve.engine.internal.recovery.VerificationsImpl;
 import io.varve.engine.internal.replication.CopiesImpl;
 import io.varve.engine.internal.schedule.SchedulesImpl;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Verifications;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.shared.Guests;
@@ -46,7 +50,9 @@ public final class Engine
         DiskHost.Provider,
         GuestHost.Provider,
         SharedPools.Provider,
-        Migrations.Provider {
+        Migrations.Provider,
+        Restores.Provider,
+        Verifications.Provider {
   private final EngineComponents parts;
   private final boolean isView;
   private final Pools pools;
@@ -61,6 +67,7 @@ public final class Engine
   private final Vms vms;
   private final Schedules schedules;
   private final Copies copies;
+  private final EngineServices services;
   private final DiskHost host;
   private final Owners owners;
   private final GuestHost guests;
@@ -84,7 +91,7 @@ public final class Engine
     this.guests = new GuestHostImpl(parts, vmsImpl);
     OwnerSnapshots atOwner = new OwnerSnapshots(parts, snapshotsImpl, vmsImpl);
     this.owners = atOwner.owners();
-    EngineServices services =
+    this.services =
         new EngineServices(
             disks, snapshots, clones, diffs, vms, atOwner::takeDisk, atOwner::takeVm);
     this.schedules = new SchedulesImpl(context, services);
@@ -222,6 +229,16 @@ public final class Engine
   @Override
   public Guests migratingGuests() {
     return new GuestsImpl(parts);
+  }
+
+  @Override
+  public Verifications verifications() {
+    return new VerificationsImpl(parts, vms);
+  }
+
+  @Override
+  public Restores restores() {
+    return new RestoresImpl(parts, services, data);
   }
 
   @Override

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -82,6 +83,7 @@ final class SnapshotsImpl implements Snapshots {
         .onDisk(
             disk.diskOnly(),
             found -> {
+              RestoreRow.requireComplete(parts.context(), found.disk());
               SnapshotKind kind = kind(found.site(), choice);
               Policy.require(
                   parts.context(),

@@ -19,6 +19,7 @@ import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.CloneDiskNames;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
@@ -98,7 +99,7 @@ final class VmClones {
     requireFree(names);
     for (Resolver.Found disk : original.disks()) {
       Policy.require(parts.context(), disk.site(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
-      names.forEach(name -> Names.check("disk", diskName(vm, disk.disk().name(), name)));
+      names.forEach(name -> Names.check("disk", CloneDiskNames.of(vm, disk.disk().name(), name)));
     }
     // Refuses a definition that cannot be cloned before anything is created.
     changes(original, new VmCopy(names.getFirst(), Map.of(), original.left, List.of()));
@@ -217,13 +218,6 @@ final class VmClones {
         clone, parts.context().config().clock().instant(), taken::contains);
   }
 
-  /// The disk `shop-logs` of the VM `shop` becomes `test-logs` of `test`; other names get a prefix.
-  static String diskName(String vm, String disk, String clone) {
-    return disk.equals(vm) || disk.startsWith(vm + "-")
-        ? clone + disk.substring(vm.length())
-        : clone + "-" + disk;
-  }
-
   private List<VmCloneOutcome> make(
       Original original, String snapshot, List<String> names, boolean full, Undo undo)
       throws IOException {
@@ -284,7 +278,7 @@ final class VmClones {
     DiskAddress source = DiskAddress.parse(disk.address()).at(snapshot);
     List<String> own =
         names.stream()
-            .map(name -> diskName(original.entry.name(), disk.disk().name(), name))
+            .map(name -> CloneDiskNames.of(original.entry.name(), disk.disk().name(), name))
             .toList();
     List<CloneOutcome> made = new ArrayList<>();
     if (full) {

@@ -5,6 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -106,7 +107,8 @@ public final class DiskViews {
               ? "it has a newer active layer than the pool's metadata lists: varve pool rescan "
                   + found.site().row().name()
               : missingBase(chain.getLast());
-      return view(found, family, file, inside, look, problem);
+      String restore = RestoreRow.problem(context, found.disk());
+      return view(found, family, file, inside, look, problem == null ? restore : problem);
     } catch (IOException e) {
       return view(found, family, file, List.of(), Look.NOTHING, problem(found.site(), e));
     }

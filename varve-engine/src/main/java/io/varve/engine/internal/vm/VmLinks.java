@@ -64,7 +64,7 @@ public final class VmLinks {
     return of(address).factory(address.substring(address.indexOf(':') + 1));
   }
 
-  static RunningVm connect(String address) throws VmException {
+  public static RunningVm connect(String address) throws VmException {
     return of(address).connect(address.substring(address.indexOf(':') + 1));
   }
 

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.recovery;
+
+import io.varve.api.Operation;
+import io.varve.api.Permission;
+import java.util.List;
+
+/// The operations that restore VMs from replicas. They register a VM, and so are for
+/// administrators.
+public final class RestoreOperations {
+  public static final Operation<RestoreVm, RestoredVm> RESTORE =
+      Operation.post("restoreVm", "/restores", RestoreVm.class)
+          .requires(Permission.ADMINISTER, "Restores a VM from its replica")
+          .returns(RestoredVm.class);
+
+  public static final Operation<ListRestores, List<PendingRestore>> LIST =
+      Operation.get("listRestores", "/restores", ListRestores.class)
+          .requires(Permission.VIEW, "Lists unfinished restores")
+          .returnsList(PendingRestore.class);
+
+  public static final Operation<RestoreRequest, RestoredVm> RESUME =
+      Operation.post("resumeRestore", "/restores/{name}/resume", RestoreRequest.class)
+          .requires(Permission.ADMINISTER, "Continues an interrupted restore")
+          .returns(RestoredVm.class);
+
+  public static final Operation<RestoreRequest, PendingRestore> ABORT =
+      Operation.delete("abortRestore", "/restores/{name}", RestoreRequest.class)
+          .requires(Permission.ADMINISTER, "Discards an interrupted restore and its guest's writes")
+          .returns(PendingRestore.class);
+
+  private RestoreOperations() {}
+}

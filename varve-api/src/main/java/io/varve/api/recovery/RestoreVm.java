@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.recovery;
+
+import io.varve.api.AdminOnly;
+import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Restores a VM from its replica, or continues an interrupted restore.")
+public record RestoreVm(
+    @Doc("The replica: `POOL/VM`, `USER@HOST:POOL/VM` or `ssh://HOST:PORT/POOL/VM`.") String source,
+    @Doc("The replica's snapshot; by default the one that the VM was last on.")
+        @Nullable String snapshot,
+    @Doc("The pool to restore to.") String pool,
+    @Doc("Another name for the VM and its disks.") @Nullable String as,
+    @Doc("The URI of libvirt; `qemu:///system` by default.") @Nullable String libvirt,
+    @Doc("Start the VM at once; it reads from the replica until the copy is complete.")
+        boolean live,
+    @Doc("Start the VM when the copy is complete.") boolean start,
+    @Doc("Do not define a domain.") boolean disksOnly,
+    @AdminOnly @Doc("Keep host paths, host devices and everything else in the definition.")
+        boolean trustDefinition,
+    @Doc("A user is at the terminal, so ssh may ask for a password.") boolean interactive,
+    @Doc("Only check the request, and show what it would restore.") boolean dryRun) {}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.recovery;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.varve.api.Doc;
+import io.varve.api.vm.DefinitionChange;
+import java.util.List;
+
+@Doc("The outcome of a boot test. A guest that does not boot is not an error of the request.")
+public record VerifiedVm(
+    @JsonUnwrapped Verification verification,
+    @Doc("What the allow-list left out of the definition.") List<DefinitionChange> changes) {}

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.pool.CreatePool;
+import io.varve.api.pool.ListPools;
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.recovery.ListRestores;
+import io.varve.api.recovery.PendingRestore;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreRequest;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoredDisk;
+import io.varve.api.recovery.RestoredVm;
+import io.varve.cli.UsageException;
+import io.varve.cli.text.Elapsed;
+import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import io.varve.engine.model.Count;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve vm restore`.
+@Command(
+    name = "restore",
+    description = {
+      "Restores a VM from its replica.",
+      "Copies the disks with all snapshots into a pool, restores the UEFI variables and the TPM"
+          + " state, defines the libvirt domain and registers it. SOURCE is POOL/VM,"
+          + " USER@HOST:POOL/VM or ssh://HOST:PORT/POOL/VM; the ssh key must be allowed to run"
+          + " 'varve copy serve'. An interrupted restore continues where it stopped.",
+      "",
+      "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
+          + " security labels are left out of the definition, and listed.",
+      "",
+      "With --live the VM starts at once. It reads from the replica through this command until"
+          + " the copy is complete, and then switches to the pool's files. If the command is"
+          + " interrupted, the guest pauses and loses nothing; varve serve or --resume continues.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  varve vm restore backup@nas:vault/shop --pool main --live",
+      "  varve vm restore usb/shop@monday --pool main --as shop-monday",
+      "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
+      "  varve vm restore --resume shop",
+    })
+final class VmRestore extends Action {
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "SOURCE[@SNAP]",
+      description = "the last replicated state unless a snapshot is given")
+  @Nullable String source;
+
+  @Option(names = "--pool", paramLabel = "POOL", description = "the pool to restore to")
+  @Nullable String pool;
+
+  @Option(
+      names = "--pool-dir",
+      paramLabel = "DIR",
+      description = "create the pool here if it does not exist")
+  @Nullable Path directory;
+
+  @Option(
+      names = "--as",
+      paramLabel = "NAME",
+      description = "another name for the VM and its disks")
+  @Nullable String name;
+
+  @Option(names = "--live", description = "start the VM before its disks are copied")
+  boolean live;
+
+  @Option(names = "--start", description = "start the VM after its disks are copied")
+  boolean start;
+
+  @Option(names = "--disks-only", description = "do not define a domain")
+  boolean disksOnly;
+
+  @Option(
+      names = "--trust-definition",
+      description = "keep the whole definition; it can run programs on this host")
+  boolean trust;
+
+  @Option(names = "--libvirt", paramLabel = "URI", description = "default: qemu:///system")
+  @Nullable String libvirt;
+
+  @Option(names = "--dry-run", description = "only show what would be restored")
+  boolean dryRun;
+
+  @Option(names = "--list", description = "list unfinished restores")
+  boolean list;
+
+  @Option(names = "--resume", paramLabel = "VM", description = "continue an unfinished restore")
+  @Nullable String resume;
+
+  @Option(names = "--abort", paramLabel = "VM", description = "discard an unfinished restore")
+  @Nullable String abort;
+
+  private boolean announced;
+
+  @Override
+  void run(Session session) throws IOException {
+    if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
+        || (source == null) != (pool == null)
+        || (source == null && dryRun)) {
+      throw new UsageException(
+          "vm restore needs a source and --pool, or only one of --list, --resume and --abort",
+          "write: varve vm restore USER@HOST:POOL/VM --pool POOL");
+    }
+    long began = System.nanoTime();
+    session.onEvent(event -> announce(session, event, began));
+    if (source != null && pool != null) {
+      createPool(session, pool);
+      report(
+          session, session.call(RestoreOperations.RESTORE, request(session, source, pool)), began);
+    } else if (resume != null) {
+      report(session, session.call(RestoreOperations.RESUME, new RestoreRequest(resume)), began);
+    } else if (abort == null) {
+      list(session);
+    } else if (session.confirmed(
+        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written."
+            .formatted(abort))) {
+      session.answer(
+          session.call(RestoreOperations.ABORT, new RestoreRequest(abort)),
+          "vm %s: the restore was discarded".formatted(abort));
+    }
+  }
+
+  private RestoreVm request(Session session, String from, String into) {
+    // An earlier @ belongs to the user's name.
+    int at = from.indexOf('@', Math.max(from.lastIndexOf('/'), from.lastIndexOf(':')) + 1);
+    return new RestoreVm(
+        at < 0 ? from : from.substring(0, at),
+        at < 0 ? null : from.substring(at + 1),
+        into,
+        name,
+        libvirt,
+        live,
+        start,
+        disksOnly,
+        trust,
+        !session.isRemote() && session.terminal().tty().in(),
+        dryRun);
+  }
+
+  private void createPool(Session session, String into) {
+    if (directory == null
+        || !session.call(PoolOperations.LIST, new ListPools(into)).pools().isEmpty()) {
+      return;
+    }
+    if (dryRun) {
+      throw new UsageException(
+          "a dry run does not create pool '" + into + "'",
+          "create it first: varve pool create %s %s".formatted(into, ShellWord.of(directory)));
+    }
+    session.call(
+        PoolOperations.CREATE,
+        new CreatePool(into, session.serverPath(directory), null, null, false, false, false));
+  }
+
+  private void announce(Session session, Record event, long began) {
+    if (event instanceof RestoredVm vm) {
+      announced = true;
+      session.note(
+          "vm %s: reading from the replica after %s; copying its disks now"
+              .formatted(vm.name(), Elapsed.human(Elapsed.since(began))));
+      VmText.changes(vm.changes()).forEach(session::note);
+    }
+  }
+
+  private void report(Session session, RestoredVm vm, long began) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "vm %s: %s @%s of %s%s"
+            .formatted(
+                vm.name(),
+                dryRun ? "would be restored to" : "restored to",
+                vm.snapshot(),
+                session.time(vm.taken()),
+                dryRun ? "" : " in " + Elapsed.human(Elapsed.since(began))));
+    Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.right("SIZE"));
+    for (RestoredDisk disk : vm.disks()) {
+      table.row(
+          Objects.requireNonNullElse(disk.device(), "-"),
+          disk.disk(),
+          session.size(disk.sizeBytes()));
+    }
+    lines.addAll(session.table(table, "  "));
+    List<String> extras = new ArrayList<>(List.of(Count.of(vm.snapshots().size(), "snapshot")));
+    if (vm.files().contains("uefi-vars")) {
+      extras.add("UEFI variables");
+    }
+    if (vm.files().stream().anyMatch(file -> file.startsWith("tpm"))) {
+      extras.add("TPM state");
+    }
+    lines.add("  with " + String.join(", ", extras));
+    if (!announced) {
+      lines.addAll(VmText.changes(vm.changes()));
+    }
+    String address = vm.address();
+    if (address != null && source != null && !dryRun && !live && !start) {
+      lines.add("  start it: " + VmAddresses.virsh(address, "start"));
+    }
+    session.answer(vm, lines);
+  }
+
+  private static void list(Session session) {
+    List<PendingRestore> all = session.call(RestoreOperations.LIST, new ListRestores());
+    Table table =
+        new Table(
+            Column.left("VM"), Column.left("POOL"), Column.left("LIVE"), Column.left("STATE"));
+    all.forEach(each ->
+        table.row(
+            each.name(),
+            each.pool(),
+            each.live() ? "yes" : "no",
+            each.active() ? "running" : "interrupted"));
+    session.answer(all, table, "no restore is unfinished");
+  }
+}

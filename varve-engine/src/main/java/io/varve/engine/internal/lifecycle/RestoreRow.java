@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.lifecycle;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.row.RowType;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// An unfinished restore of a VM. Its disks may lack data, whatever their files look like.
+///
+/// @param snapshot the id at the source of the first disk's snapshot
+/// @param disks their names in this pool; they need not exist yet
+/// @param pausedGuest the restore has paused the guest to switch its disks
+public record RestoreRow(String vm, UUID snapshot, List<String> disks, boolean pausedGuest) {
+  public static final RowType<RestoreRow> ROWS =
+      RowType.of(
+          "restore",
+          RestoreRow::vm,
+          (row, out) -> out.text(row.vm).id(row.snapshot).flag(row.pausedGuest).texts(row.disks),
+          in -> {
+            String vm = StoredValues.printable(in.text());
+            UUID snapshot = in.id();
+            boolean paused = in.flag();
+            return new RestoreRow(vm, snapshot, in.texts(), paused);
+          });
+
+  public RestoreRow withPausedGuest(boolean paused) {
+    return new RestoreRow(vm, snapshot, disks, paused);
+  }
+
+  /// Why a disk is incomplete; null if it is not being restored.
+  public static @Nullable String problem(Context context, DiskRow disk) {
+    return of(context, disk)
+        .map(row -> "incomplete: VM '%s' is being restored".formatted(row.vm))
+        .orElse(null);
+  }
+
+  /// @throws BusyException if the disk is being restored
+  public static void requireComplete(Context context, DiskRow disk) {
+    of(context, disk)
+        .ifPresent(row -> {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "disk '%s' is incomplete, because VM '%s' is being restored"
+                  .formatted(disk.name(), row.vm),
+              "Wait for the restore. If it was interrupted: varve vm restore --resume " + row.vm);
+        });
+  }
+
+  private static Optional<RestoreRow> of(Context context, DiskRow disk) {
+    return context.read(tx -> ROWS.in(tx, disk.pool()).list()).stream()
+        .filter(row -> row.disks.contains(disk.name()))
+        .findFirst();
+  }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.recovery;
+
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.replica.ReplicaReader;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Restores VMs from replicas. Thread-safe; throws [io.varve.engine.VarveException].
+public interface Restores {
+  /// Implemented by the engine.
+  interface Provider {
+    Restores restores();
+  }
+
+  /// @param engine from [Varve#open], or a view
+  static Restores of(Varve engine) {
+    return ((Provider) engine).restores();
+  }
+
+  /// What is restored besides the disks.
+  enum Mode {
+    DISKS_ONLY,
+    /// The VM is defined, and stays off.
+    DEFINE,
+    /// The VM is started once its disks are complete.
+    START,
+    /// The VM is started at once, and reads from the replica until its disks are complete.
+    LIVE
+  }
+
+  /// @param source the replicas' pool, as [Transport] reaches it
+  /// @param vm the VM's name at the source
+  /// @param snapshot null for the one that the VM was on at its last replication
+  /// @param name the VM's name here
+  /// @param libvirt the daemon's URI; null for the system's
+  /// @param trusted see [io.varve.engine.vm.NewVm#trusted]
+  record Spec(
+      String source,
+      String vm,
+      @Nullable String snapshot,
+      String pool,
+      String name,
+      @Nullable String libvirt,
+      boolean trusted,
+      Mode mode) {}
+
+  /// One disk of the snapshot.
+  ///
+  /// @param device empty if the replica does not record it
+  /// @param replica its name at the source
+  /// @param snapshot its id at the source
+  /// @param name of the restored disk
+  record Disk(String device, String replica, UUID snapshot, long size, String name) {}
+
+  /// @param snapshots the names of all snapshots that are restored with it
+  /// @param address of the VM; null if only disks are restored
+  /// @param files the names of its saved files, such as `uefi-vars`
+  /// @param changes how its definition differs from the stored one
+  record Plan(
+      String snapshot,
+      Instant taken,
+      List<Disk> disks,
+      List<String> snapshots,
+      @Nullable String address,
+      List<String> files,
+      List<VmCloneChange> changes) {}
+
+  /// The connections of one restore.
+  interface Transport {
+    ReplicaReader connect() throws IOException;
+
+    /// Serves snapshots read-only over NBD, under their device names. A read waits while the source
+    /// is unreachable.
+    ///
+    /// @param reader to use until it fails; the caller closes it
+    Closeable export(Path socket, ReplicaReader reader, List<Disk> disks) throws IOException;
+
+    /// Called when the VM of a live restore can run.
+    void serving(Plan plan);
+  }
+
+  /// A restore that has begun and not finished.
+  ///
+  /// @param active a process is working on it
+  /// @param live the VM writes to temporary overlays
+  /// @param spec null if it was started from another home
+  record Pending(String pool, String name, boolean active, boolean live, @Nullable Spec spec) {}
+
+  /// Checks everything that [#restore] checks first, and changes nothing.
+  Plan preview(Spec spec, Transport transport);
+
+  /// Restores a VM, or continues the interrupted restore of that name. It returns when the disks
+  /// are complete and the VM is registered. A live restore retries while the source is unreachable.
+  ///
+  /// @param mayStart false leaves a VM that is off as it is, whatever the mode
+  Plan restore(Spec spec, Transport transport, boolean mayStart);
+
+  List<Pending> pending();
+
+  /// The restores of this home that no process is working on. Reads no pool if there are none.
+  List<Pending> interrupted();
+
+  /// Deletes everything that an interrupted restore has created, including what its guest wrote.
+  ///
+  /// @throws io.varve.engine.RefusedException if the VM is running
+  void abort(Pending restore);
+}

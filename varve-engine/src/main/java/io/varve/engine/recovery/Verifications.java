@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.recovery;
+
+import io.varve.engine.Varve;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmCloneChange;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Boot tests of VM snapshots. Thread-safe; throws [io.varve.engine.VarveException].
+public interface Verifications {
+  /// Implemented by the engine.
+  interface Provider {
+    Verifications verifications();
+  }
+
+  /// @param engine from [Varve#open], or a view
+  static Verifications of(Varve engine) {
+    return ((Provider) engine).verifications();
+  }
+
+  /// What to boot, and what to wait for.
+  ///
+  /// @param pool selects the snapshots in one pool, such as replicas; null for a registered VM, or
+  ///   if only one pool has the VM
+  /// @param pattern a regular expression for the serial console; null for the guest agent
+  /// @param libvirt the daemon's URI; null for that of the registered VM, or the system's
+  record Spec(
+      @Nullable String pool,
+      String vm,
+      @Nullable String pattern,
+      Duration timeout,
+      @Nullable String libvirt) {
+    /// `VM` or `POOL/VM`.
+    public String subject() {
+      return pool == null ? vm : pool + "/" + vm;
+    }
+  }
+
+  /// The latest test of one snapshot. It is deleted with the snapshot.
+  ///
+  /// @param disk the VM's first disk in that snapshot
+  record Result(
+      String pool,
+      String disk,
+      String vm,
+      String snapshot,
+      Instant time,
+      Duration duration,
+      boolean passed,
+      String detail) {}
+
+  /// @param changes how the temporary VM differed from the stored definition
+  record Outcome(Result result, List<VmCloneChange> changes) {}
+
+  /// Tests the newest snapshot of a VM periodically. It is stored in the home.
+  ///
+  /// @param last when it last ran
+  /// @param problem why that run failed
+  record Schedule(Spec spec, Cadence every, @Nullable Instant last, @Nullable String problem) {}
+
+  /// Boots a temporary clone without a network, and records the result. A guest that does not boot
+  /// is a result, not an exception.
+  ///
+  /// @param snapshot null for the newest one
+  Outcome verify(Spec spec, @Nullable String snapshot);
+
+  /// The results in all pools, oldest first.
+  List<Result> results();
+
+  /// Creates or replaces the schedule of a subject.
+  Schedule schedule(Spec spec, Cadence every);
+
+  /// Returns false if the subject had no schedule.
+  boolean unschedule(String subject);
+
+  List<Schedule> schedules();
+
+  /// Runs the schedules that are due.
+  ///
+  /// @param pool only the VMs in this pool; null for all
+  void runDue(@Nullable String pool, Consumer<UpkeepEvent> events);
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.vm;
+
+import io.varve.engine.model.VmCloneChange;
+import java.io.Closeable;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// How to decide whether a temporary VM has booted.
+///
+/// @param uuid of the temporary VM
+/// @param pattern to find on its serial console; null to wait for its guest agent
+/// @param console an empty file for the output of that console
+/// @param variables a free path for its UEFI variables
+/// @param started called once the VM has its files open, so that they can be unlinked
+public record BootTest(
+    UUID uuid,
+    @Nullable Pattern pattern,
+    Duration timeout,
+    Path console,
+    Path variables,
+    Closeable started) {
+  /// @param detail what showed that the guest is up, or why it is not
+  /// @param changes how the temporary VM differed from its definition
+  public record Result(boolean passed, String detail, List<VmCloneChange> changes) {}
+}

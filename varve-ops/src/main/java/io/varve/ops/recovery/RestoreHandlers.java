@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.recovery;
+
+import io.varve.api.ApiException;
+import io.varve.api.recovery.PendingRestore;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreRequest;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoredDisk;
+import io.varve.api.recovery.RestoredVm;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Restores.Mode;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Destination;
+import io.varve.ops.copy.ReplicaLinks;
+import io.varve.ops.vm.VmResults;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+
+/// The handlers of [RestoreOperations].
+public final class RestoreHandlers {
+  private RestoreHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(RestoreOperations.RESTORE, RestoreHandlers::restore);
+    handlers.add(
+        RestoreOperations.LIST,
+        (_, context) ->
+            Restores.of(context.varve()).pending().stream().map(RestoreHandlers::of).toList());
+    handlers.add(RestoreOperations.RESUME, RestoreHandlers::resume);
+    handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
+  }
+
+  private static RestoredVm restore(RestoreVm request, OperationContext context) {
+    Destination source = Destination.parse(request.source());
+    String vm = source.disk();
+    if (vm == null) {
+      throw ApiException.usage(
+          "'%s' names a pool, but no VM in it".formatted(request.source()),
+          "write: %s/VM".formatted(source));
+    }
+    if (request.disksOnly() && (request.live() || request.start())) {
+      throw ApiException.usage("`disksOnly` restores no VM that could start", "omit `disksOnly`");
+    }
+    Restores.Spec spec =
+        new Restores.Spec(
+            new Destination(source.host(), source.port(), source.pool(), null).toString(),
+            vm,
+            request.snapshot(),
+            request.pool(),
+            Objects.requireNonNullElse(request.as(), vm),
+            request.libvirt(),
+            request.trustDefinition(),
+            mode(request));
+    Restores restores = Restores.of(context.varve());
+    Links links = new Links(context, spec, request.interactive());
+    return of(
+        spec,
+        request.dryRun() ? restores.preview(spec, links) : restores.restore(spec, links, true));
+  }
+
+  private static Mode mode(RestoreVm request) {
+    if (request.live()) {
+      return Mode.LIVE;
+    }
+    return request.start() ? Mode.START : request.disksOnly() ? Mode.DISKS_ONLY : Mode.DEFINE;
+  }
+
+  /// A VM that is off stays off: its guest may have been shut down on purpose.
+  private static RestoredVm resume(RestoreRequest request, OperationContext context) {
+    Restores.Pending pending = find(request, context);
+    Restores.Spec spec = pending.spec();
+    if (spec == null) {
+      throw new NotFoundException(
+          ProblemCode.FILE_NOT_FOUND,
+          "the restore of '" + request.name() + "' was started from another home",
+          "Repeat its varve vm restore command, which continues it.");
+    }
+    return of(
+        spec, Restores.of(context.varve()).restore(spec, new Links(context, spec, false), false));
+  }
+
+  private static PendingRestore abort(RestoreRequest request, OperationContext context) {
+    Restores.Pending pending = find(request, context);
+    Restores.of(context.varve()).abort(pending);
+    return of(pending);
+  }
+
+  private static Restores.Pending find(RestoreRequest request, OperationContext context) {
+    Restores.Pending pending =
+        Restores.of(context.varve()).pending().stream()
+            .filter(each -> each.name().equals(request.name()))
+            .findFirst()
+            .orElseThrow(() ->
+                new NotFoundException(
+                    ProblemCode.VM_NOT_FOUND,
+                    "no restore of a VM '" + request.name() + "' is unfinished",
+                    "List them: varve vm restore --list"));
+    context.concerns(pending.pool());
+    return pending;
+  }
+
+  private record Links(OperationContext context, Restores.Spec spec, boolean interactive)
+      implements Restores.Transport {
+    @Override
+    public ReplicaReader connect() throws IOException {
+      // A live restore reconnects while nobody watches.
+      return ReplicaLinks.read(
+          context, Destination.parse(spec.source()), !interactive || spec.mode() == Mode.LIVE);
+    }
+
+    @Override
+    public Closeable export(Path socket, ReplicaReader reader, List<Restores.Disk> disks)
+        throws IOException {
+      return new ReplicaExports(reader, disks, this::connect, context::warn).serve(socket);
+    }
+
+    @Override
+    public void serving(Restores.Plan plan) {
+      context.event(of(spec, plan));
+    }
+  }
+
+  private static PendingRestore of(Restores.Pending pending) {
+    return new PendingRestore(pending.pool(), pending.name(), pending.active(), pending.live());
+  }
+
+  private static RestoredVm of(Restores.Spec spec, Restores.Plan plan) {
+    return new RestoredVm(
+        spec.name(),
+        plan.snapshot(),
+        plan.taken(),
+        plan.address(),
+        plan.disks().stream()
+            .map(disk ->
+                new RestoredDisk(
+                    disk.device().isEmpty() ? null : disk.device(),
+                    spec.pool() + "/" + disk.name(),
+                    disk.replica(),
+                    disk.size()))
+            .toList(),
+        plan.snapshots(),
+        plan.files(),
+        VmResults.changes(plan.changes()));
+  }
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.recovery;
+
+import io.varve.api.ApiException;
+import io.varve.api.recovery.ListVerifications;
+import io.varve.api.recovery.ScheduleVerification;
+import io.varve.api.recovery.UnscheduleVerification;
+import io.varve.api.recovery.Verification;
+import io.varve.api.recovery.VerificationList;
+import io.varve.api.recovery.VerificationOperations;
+import io.varve.api.recovery.VerificationSchedule;
+import io.varve.api.recovery.VerifiedVm;
+import io.varve.api.recovery.VerifyVm;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.Varve;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.recovery.Verifications;
+import io.varve.ops.Fields;
+import io.varve.ops.Handlers;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.vm.VmResults;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// The handlers of [VerificationOperations].
+public final class VerificationHandlers {
+  private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(5);
+  private static final Duration LONGEST_TIMEOUT = Duration.ofHours(1);
+
+  private VerificationHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(VerificationOperations.VERIFY, VerificationHandlers::verify);
+    handlers.add(VerificationOperations.LIST, VerificationHandlers::list);
+    handlers.add(VerificationOperations.SCHEDULE, VerificationHandlers::schedule);
+    handlers.add(VerificationOperations.UNSCHEDULE, VerificationHandlers::unschedule);
+  }
+
+  private static VerifiedVm verify(VerifyVm request, OperationContext context) {
+    Verifications.Spec spec =
+        new Verifications.Spec(
+            request.pool(),
+            request.vm(),
+            request.pattern(),
+            timeout(request.timeout()),
+            request.libvirt());
+    Verifications.Outcome outcome =
+        Verifications.of(context.varve()).verify(spec, request.snapshot());
+    context.concerns(outcome.result().pool());
+    return new VerifiedVm(of(outcome.result()), VmResults.changes(outcome.changes()));
+  }
+
+  private static Duration timeout(@Nullable String text) {
+    Duration timeout =
+        Objects.requireNonNullElse(Fields.duration("timeout", text), DEFAULT_TIMEOUT);
+    if (timeout.toSeconds() < 1 || timeout.compareTo(LONGEST_TIMEOUT) > 0) {
+      throw ApiException.usage("`timeout` must be between 1s and 1h", "write: `timeout` 5min");
+    }
+    return timeout;
+  }
+
+  private static VerificationList list(ListVerifications request, OperationContext context) {
+    NameFilter filter = new NameFilter(request.match());
+    return new VerificationList(
+        Verifications.of(context.varve()).results().stream()
+            .filter(result -> filter.matches(result.vm()))
+            .map(VerificationHandlers::of)
+            .toList(),
+        schedules(context).stream().filter(each -> filter.matches(each.vm())).toList());
+  }
+
+  /// Schedules are stored in the home, so a caller who is limited to pools sees only those that
+  /// name one of them.
+  public static List<VerificationSchedule> schedules(OperationContext context) {
+    Collection<String> pools = context.caller().pools();
+    return Verifications.of(context.varve()).schedules().stream()
+        .map(VerificationHandlers::of)
+        .filter(each -> pools.isEmpty() || (each.pool() != null && pools.contains(each.pool())))
+        .toList();
+  }
+
+  /// The results for snapshots of these disks.
+  public static List<Verification> ofDisks(Varve varve, List<String> disks) {
+    return Verifications.of(varve).results().stream()
+        .filter(result -> disks.contains(result.disk()))
+        .map(VerificationHandlers::of)
+        .toList();
+  }
+
+  private static VerificationSchedule schedule(
+      ScheduleVerification request, OperationContext context) {
+    Cadence every;
+    try {
+      every = Cadence.parse(request.every());
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(String.valueOf(e.getMessage()), "write: `every` 1d");
+    }
+    Verifications.Spec spec =
+        new Verifications.Spec(
+            request.pool(),
+            request.vm(),
+            request.pattern(),
+            timeout(request.timeout()),
+            request.libvirt());
+    return of(Verifications.of(context.varve()).schedule(spec, every));
+  }
+
+  private static VerificationSchedule unschedule(
+      UnscheduleVerification request, OperationContext context) {
+    String subject = request.pool() == null ? request.vm() : request.pool() + "/" + request.vm();
+    VerificationSchedule schedule =
+        schedules(context).stream()
+            .filter(each ->
+                each.vm().equals(request.vm()) && Objects.equals(each.pool(), request.pool()))
+            .findFirst()
+            .orElseThrow(() ->
+                new NotFoundException(
+                    ProblemCode.VM_NOT_FOUND,
+                    "no boot test of '" + subject + "' is scheduled",
+                    "List the schedules: varve vm verify --list"));
+    Verifications.of(context.varve()).unschedule(subject);
+    return schedule;
+  }
+
+  private static Verification of(Verifications.Result result) {
+    return new Verification(
+        result.pool(),
+        result.vm(),
+        result.snapshot(),
+        result.time(),
+        result.duration().toNanos() / 1000,
+        result.passed(),
+        result.detail());
+  }
+
+  private static VerificationSchedule of(Verifications.Schedule schedule) {
+    Verifications.Spec spec = schedule.spec();
+    return new VerificationSchedule(
+        spec.pool(),
+        spec.vm(),
+        schedule.every().toString(),
+        spec.pattern(),
+        spec.timeout().toSeconds(),
+        schedule.last(),
+        schedule.problem());
+  }
+}

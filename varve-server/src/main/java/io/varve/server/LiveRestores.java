@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server;
+
+import io.varve.api.ApiException;
+import io.varve.api.Channel;
+import io.varve.api.Client;
+import io.varve.api.Observer;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreRequest;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.recovery.Restores;
+import io.varve.ops.Caller;
+import io.varve.ops.dispatch.Dispatcher;
+import java.io.Closeable;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/// Continues live restores whose process has ended, because their guests are waiting.
+final class LiveRestores implements Closeable {
+  private static final Duration POLL = Duration.ofSeconds(5);
+
+  /// Keeps a restore that cannot succeed from flooding the logs.
+  private static final Duration AFTER_FAILURE = Duration.ofSeconds(30);
+
+  private final Varve varve;
+  private final Dispatcher dispatcher;
+  private final Consumer<String> log;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("live-restore").factory());
+  private final Set<String> taken = ConcurrentHashMap.newKeySet();
+
+  LiveRestores(Varve varve, Dispatcher dispatcher, Consumer<String> log) {
+    this.varve = varve;
+    this.dispatcher = dispatcher;
+    this.log = log;
+  }
+
+  void start() {
+    threads.execute(() -> {
+      while (pause(resumeAll() ? POLL : AFTER_FAILURE)) {
+        // Until the server stops.
+      }
+    });
+  }
+
+  private boolean resumeAll() {
+    try {
+      for (Restores.Pending each : Restores.of(varve).interrupted()) {
+        if (each.live() && taken.add(each.name())) {
+          threads.execute(() -> resume(each.name()));
+        }
+      }
+      return true;
+    } catch (VarveException e) {
+      log.accept("cannot look for interrupted restores: " + e.reason());
+      return false;
+    }
+  }
+
+  private void resume(String name) {
+    log.accept("continuing the live restore of VM " + name);
+    try (Client client = dispatcher.client(Caller.trusted("varve serve", Channel.SOCKET))) {
+      client
+          .call(RestoreOperations.RESUME, new RestoreRequest(name), Observer.NONE)
+          .warnings()
+          .forEach(log);
+      log.accept("restored VM " + name);
+    } catch (ApiException e) {
+      log.accept("the live restore of VM %s stopped: %s".formatted(name, e.getMessage()));
+      pause(AFTER_FAILURE);
+    } finally {
+      taken.remove(name);
+    }
+  }
+
+  /// Returns false if the server is stopping.
+  private boolean pause(Duration time) {
+    try {
+      Thread.sleep(time);
+      return !threads.isShutdown();
+    } catch (InterruptedException _) {
+      return false;
+    }
+  }
+
+  @Override
+  public void close() {
+    threads.shutdownNow();
+    try {
+      // A restore may be blocked on its source. It is safe to abandon at any point.
+      threads.awaitTermination(POLL.toSeconds(), TimeUnit.SECONDS);
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

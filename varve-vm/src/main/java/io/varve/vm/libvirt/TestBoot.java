@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.engine.vm.BootTest;
+import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtDomain;
+import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.ffi.libvirt.LibvirtState;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.w3c.dom.Element;
+
+/// Runs a transient domain until its guest has booted. libvirt destroys the domain, and deletes its
+/// TPM state, when the connection closes, so it does not outlive this process.
+final class TestBoot {
+  private static final String AGENT = "org.qemu.guest_agent.0";
+  private static final Duration POLL = Duration.ofMillis(200);
+
+  /// How much of the console's latest output is searched.
+  private static final int WINDOW = 64 << 10;
+
+  private final LibvirtConnection connection;
+  private final Daemon daemon;
+  private final BootTest test;
+  private final StringBuilder output = new StringBuilder();
+
+  TestBoot(LibvirtConnection connection, Daemon daemon, BootTest test) {
+    this.connection = connection;
+    this.daemon = daemon;
+    this.test = test;
+  }
+
+  /// Removes the devices through which a guest reaches anything outside, and adds those that the
+  /// test reads.
+  static void isolate(DomainBuilder builder, BootTest test) {
+    Element devices = Xml.child(builder.definition().root(), "devices").orElseThrow();
+    builder
+        .devices(
+            "interface", "graphics", "audio", "sound", "redirdev", "channel", "serial", "console")
+        .forEach(devices::removeChild);
+    Element serial = Xml.add(devices, "serial");
+    serial.setAttribute("type", "file");
+    Element file = Xml.add(serial, "source");
+    file.setAttribute("path", test.console().toString());
+    // Otherwise libvirt replaces the file, which the test already has open.
+    file.setAttribute("append", "on");
+    Element channel = Xml.add(devices, "channel");
+    channel.setAttribute("type", "unix");
+    Element target = Xml.add(channel, "target");
+    target.setAttribute("type", "virtio");
+    target.setAttribute("name", AGENT);
+  }
+
+  BootTest.Result run(DomainBuilder builder) throws IOException, LibvirtException {
+    try (InputStream console = Files.newInputStream(test.console())) {
+      LibvirtDomain domain;
+      try {
+        domain = daemon.answer(() -> connection.startTransient(builder.definition().xml()));
+      } catch (LibvirtException e) {
+        return new BootTest.Result(
+            false, "libvirt cannot start it: " + oneLine(e), builder.changes());
+      }
+      try {
+        test.started().close();
+        String failure = await(domain, console);
+        return new BootTest.Result(
+            failure == null, failure == null ? success() : failure + lastLine(), builder.changes());
+      } finally {
+        stop(domain);
+      }
+    }
+  }
+
+  private static String oneLine(LibvirtException e) {
+    return String.valueOf(e.getMessage()).replaceAll("\\s+", " ");
+  }
+
+  /// Closing the connection would also end the domain, but without waiting for that.
+  private static void stop(LibvirtDomain domain) throws LibvirtException {
+    try (domain) {
+      domain.destroy();
+    } catch (LibvirtException e) {
+      if (e.code() != LibvirtException.NO_DOMAIN) {
+        throw e;
+      }
+    }
+  }
+
+  private String success() {
+    return test.pattern() == null
+        ? "the guest agent started"
+        : "the serial console printed '" + test.pattern() + "'";
+  }
+
+  /// Returns why the guest did not boot, or null.
+  private @Nullable String await(LibvirtDomain domain, InputStream console)
+      throws IOException, LibvirtException {
+    Pattern pattern = test.pattern();
+    long start = System.nanoTime();
+    while (true) {
+      Optional<Definition> running = daemon.answer(() -> whileRunning(domain));
+      for (byte[] bytes; (bytes = console.readNBytes(WINDOW / 2)).length > 0; ) {
+        output.append(new String(bytes, UTF_8));
+        output.delete(0, Math.max(0, output.length() - WINDOW));
+        if (pattern != null && pattern.matcher(output).find()) {
+          return null;
+        }
+      }
+      if (running.isEmpty()) {
+        return "the guest stopped";
+      }
+      if (pattern == null && hasAgent(running.get())) {
+        return null;
+      }
+      if (System.nanoTime() - start > test.timeout().toNanos()) {
+        return "%s within %d s"
+            .formatted(
+                pattern == null
+                    ? "no guest agent started"
+                    : "the serial console did not print '" + pattern + "'",
+                test.timeout().toSeconds());
+      }
+      Polling.pause(POLL);
+    }
+  }
+
+  private static Optional<Definition> whileRunning(LibvirtDomain domain) throws LibvirtException {
+    try {
+      return domain.state() == LibvirtState.RUNNING
+          ? Optional.of(Definition.parse(domain.xml(0)))
+          : Optional.empty();
+    } catch (LibvirtException e) {
+      if (e.code() != LibvirtException.NO_DOMAIN) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /// The state changes when a program in the guest opens the port.
+  private static boolean hasAgent(Definition running) {
+    return Xml.descendants(running.root(), "devices", "channel", "target").stream()
+        .anyMatch(target -> target.getAttribute("state").equals("connected"));
+  }
+
+  private String lastLine() {
+    return output
+        .toString()
+        .replaceAll("\u001b\\[[0-9;=?]*[A-Za-z]", "")
+        .lines()
+        .map(AllowList::printable)
+        .filter(line -> !line.isEmpty())
+        .reduce((_, later) -> later)
+        .map(line -> "; the console's last line: " + line)
+        .orElse("; the console printed nothing");
+  }
+}
