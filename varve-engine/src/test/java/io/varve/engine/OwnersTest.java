@@ -115,7 +115,7 @@ class OwnersTest {
     assertThat(served.served()).isTrue();
     assertThat(served.host().name()).isEqualTo("h1");
 
-    Owners.of(second).transfer(List.of(served), Owners.of(second).self(), State.RECOVERING);
+    Owners.of(second).transfer(List.of(served), Owners.of(second).self(), State.OPEN);
 
     assertThat(Attachments.of(first).isAttached(DISK)).isFalse();
     assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");

@@ -9,6 +9,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.openapi.OpenApiDocument;
+import io.varve.ops.sharing.CommandRelay;
 import io.varve.ops.sharing.SharingService;
 import io.varve.server.api.Api;
 import io.varve.server.api.WriterHandlers;
@@ -99,6 +100,7 @@ final class ApiServer implements Closeable {
     requests.register(dispatcher.handlers());
     MigrationService.register(
         varve, disks, dispatcher, options.folder(), options.environment(), options.log());
+    CommandRelay.register(dispatcher.handlers(), dispatcher::operations);
     TakeoverService.register(varve, dispatcher, options.log());
     membership.register(dispatcher.handlers());
     dispatcher

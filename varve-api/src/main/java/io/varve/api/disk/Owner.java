@@ -17,7 +17,6 @@ public record Owner(
   @Doc("How a host uses a disk.")
   public enum State {
     OPEN,
-    MOVING,
-    RECOVERING
+    MOVING
   }
 }

@@ -49,5 +49,11 @@ public final class SharingOperations {
           .internal()
           .returns(FoundReaders.class);
 
+  public static final Operation<RelayRequest, RelayedResult> RELAY =
+      Operation.post("relayRequest", "/peer/relays", RelayRequest.class)
+          .requires(Permission.ADMINISTER, "Passes a command's request on to another host")
+          .internal()
+          .returns(RelayedResult.class);
+
   private SharingOperations() {}
 }

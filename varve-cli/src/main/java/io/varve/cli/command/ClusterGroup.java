@@ -239,7 +239,11 @@ final class ClusterGroup {
   static final class Status extends Action {
     @Override
     void run(Session session) {
-      print(session, session.call(ClusterOperations.SHOW, new ShowCluster()));
+      ClusterStatus status = session.call(ClusterOperations.SHOW, new ShowCluster());
+      print(session, status);
+      if (status.id() != null && !session.script() && !session.json()) {
+        PoolSharingCommands.printOwners(session);
+      }
     }
   }
 

@@ -2,13 +2,17 @@
 package io.varve.cli.command;
 
 import io.varve.api.disk.Owner;
+import io.varve.api.sharing.ListOwners;
+import io.varve.api.sharing.OwnedDisk;
 import io.varve.api.sharing.PoolHost;
 import io.varve.api.sharing.PoolSharing;
 import io.varve.api.sharing.SharePool;
 import io.varve.api.sharing.SharingOperations;
 import io.varve.api.sharing.UnsharePool;
+import io.varve.cli.text.Table;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -27,9 +31,22 @@ final class PoolSharingCommands {
         switch (owner.state()) {
           case OPEN -> "";
           case MOVING -> " (moving to " + owner.target() + ")";
-          case RECOVERING -> " (recovering)";
         };
     return owner.host() + (owner.alive() ? state : " (unreachable)");
+  }
+
+  /// The disks that are in use, for `cluster status`.
+  static void printOwners(Session session) {
+    Table table =
+        new Table(Table.Column.left("DISK"), Table.Column.left("VM"), Table.Column.left("OWNER"));
+    for (OwnedDisk each : session.call(SharingOperations.OWNERS, new ListOwners())) {
+      table.row(
+          each.disk(), Objects.requireNonNullElse(each.owner().vm(), "-"), owner(each.owner()));
+    }
+    if (!table.isEmpty()) {
+      session.also(List.of(""));
+      session.also(session.table(table, ""));
+    }
   }
 
   /// One line for each host.

@@ -33,8 +33,6 @@ public record DiskOwner(
     OPEN,
     /// As `OPEN`, during a migration to the target.
     MOVING,
-    /// The host has taken the disk over, and has not finished recovering it.
-    RECOVERING,
     /// The disk's VM is registered on the host, and is off. This excludes no other host. Requests
     /// go there if it is alive, so that the VM's definition follows the disk.
     STOPPED

@@ -32,7 +32,7 @@ public interface Owners {
   /// The owners of the disks that a VM had when it was last reached, from any host.
   List<DiskOwner> ofVm(String vm);
 
-  /// Records that a VM on this host uses these disks. A move or recovery in progress is kept.
+  /// Records that a VM on this host uses these disks. A move in progress is kept.
   ///
   /// @throws io.varve.engine.BusyException if another host owns one exclusively
   List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm);
@@ -43,7 +43,7 @@ public interface Owners {
   /// @throws io.varve.engine.BusyException if another host owns a disk, or it is moving elsewhere
   List<DiskOwner> beginMove(List<DiskAddress> disks, @Nullable String vm, Host target);
 
-  /// Changes the state and keeps the epoch. `OPEN` aborts a move or ends a recovery.
+  /// Changes the state and keeps the epoch. `OPEN` aborts a move.
   List<DiskOwner> setState(List<DiskOwner> expected, DiskOwner.State state);
 
   /// Gives disks to a host, with new epochs. Any host may call it, and it takes no family lock. An

@@ -67,15 +67,17 @@ public final class PoolDirectory {
 
   /// @throws ApiException if this host is in no cluster
   public static PoolDirectory of(OperationContext context) {
-    Cluster cluster =
-        context
-            .cluster()
-            .orElseThrow(() ->
-                refusal(
-                    "not-in-cluster",
-                    "only the hosts of a cluster can share a pool, and this host is in none",
-                    "Create or join one first; see varve help cluster."));
-    return new PoolDirectory(cluster, context.varve());
+    return new PoolDirectory(requireCluster(context), context.varve());
+  }
+
+  static Cluster requireCluster(OperationContext context) {
+    return context
+        .cluster()
+        .orElseThrow(() ->
+            refusal(
+                "not-in-cluster",
+                "only the hosts of a cluster can share a pool, and this host is in none",
+                "Create or join one first; see varve help cluster."));
   }
 
   /// Creates a shared pool, or adds the one that another host has created in this directory.

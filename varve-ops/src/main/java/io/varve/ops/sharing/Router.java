@@ -54,6 +54,10 @@ public final class Router {
   private static final Set<String> READING =
       Set.of("checkDisk", "copyFiles", "exportDisk", "exportSnapshot");
 
+  /// These register a VM.
+  private static final Set<String> REGISTERING =
+      Set.of("addVm", "adoptVm", "cloneCurrentVm", "cloneVm");
+
   private static final String WRONG_OWNER = "wrong-owner";
 
   private final Cluster cluster;
@@ -107,20 +111,20 @@ public final class Router {
     DiskOwner owner =
         scope.owner().filter(each -> !each.host().id().equals(cluster.hostId())).orElse(null);
     boolean forwarded = context.caller().origin() != null;
-    if (!changes(operation, request)) {
-      // Without its host, a VM is shown as the pool records it.
-      Optional<Member> host =
-          owner == null || forwarded || operation.isStream()
-              ? Optional.empty()
-              : cluster.recentView().find(owner.host().id()).filter(Member::alive);
-      return owner != null && host.isPresent()
-          ? forward(operation, request, owner, host.get(), id)
-          : handler.handle(request, context);
+    if (isForcedDetach(operation, request)) {
+      owner = null;
     }
-    if (!scope.pools().isEmpty()) {
+    // The owner checks the quorum itself, so a recent view is enough to find it alive.
+    if (owner != null && !forwarded && !operation.isStream()) {
+      Optional<Member> host = cluster.recentView().find(owner.host().id()).filter(Member::alive);
+      if (host.isPresent()) {
+        return forward(operation, request, owner, host.get(), id);
+      }
+    }
+    if (changes(operation, request) && !scope.pools().isEmpty()) {
       ClusterView view = cluster.view().requireQuorum();
       scope.pools().forEach(pool -> PoolDirectory.recordMembers(context.varve(), pool.id(), view));
-      if (owner != null && !isForcedDetach(operation, request)) {
+      if (owner != null) {
         if (forwarded && owner.isExclusive()) {
           throw wrongOwner(owner);
         }
@@ -131,7 +135,7 @@ public final class Router {
       }
     }
     R result = handler.handle(request, context);
-    if (operation.feature().equals("vm")) {
+    if (REGISTERING.contains(operation.id())) {
       recordVms();
     }
     return result;
@@ -163,18 +167,7 @@ public final class Router {
   private <Q extends Record, R> R forward(
       Operation<Q, R> operation, Q request, DiskOwner owner, Member host, String id) {
     Client client = cluster.peer(host, context.caller(), id);
-    Observer relay =
-        new Observer() {
-          @Override
-          public void progress(String phase, long doneBytes, long totalBytes) {
-            context.progress(phase, doneBytes, totalBytes);
-          }
-
-          @Override
-          public void warning(String message) {
-            context.warn(message);
-          }
-        };
+    Observer relay = observer(context);
     ApiException lost;
     try {
       return client.call(operation, request, relay).result();
@@ -193,5 +186,20 @@ public final class Router {
     } catch (ApiException e) {
       throw e.is("host-unreachable") ? lost : e;
     }
+  }
+
+  /// Passes another host's progress and warnings to the caller.
+  static Observer observer(OperationContext context) {
+    return new Observer() {
+      @Override
+      public void progress(String phase, long doneBytes, long totalBytes) {
+        context.progress(phase, doneBytes, totalBytes);
+      }
+
+      @Override
+      public void warning(String message) {
+        context.warn(message);
+      }
+    };
   }
 }

@@ -3,8 +3,10 @@ package io.varve.server.cluster;
 
 import io.varve.api.ApiException;
 import io.varve.api.Client;
+import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
+import io.varve.api.Response;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.ClusterStatus;
 import io.varve.api.cluster.MarkMember;
@@ -20,6 +22,7 @@ import io.varve.ops.cluster.Member;
 import io.varve.ops.cluster.PeerService;
 import io.varve.ops.cluster.PeerStream;
 import io.varve.ops.dispatch.Problems;
+import io.varve.ops.sharing.CommandRelay;
 import io.varve.server.client.ServeLink;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.remote.NotConnectedException;
@@ -115,11 +118,22 @@ final class CommandCluster implements Cluster {
 
   @Override
   public Client peer(Member host, Caller caller, String requestId) {
-    try {
-      return dialer().client(host, caller, requestId);
-    } catch (IOException e) {
-      throw new ApiException(Problems.of(e), e);
-    }
+    return new Client() {
+      @Override
+      public <Q extends Record, R> Response<R> call(
+          Operation<Q, R> operation, Q request, Observer observer) {
+        try {
+          Path server = operation.isStream() ? null : ServeLink.homeSocket(home);
+          Client client =
+              server == null
+                  ? dialer().client(host, caller, requestId)
+                  : CommandRelay.client(ApiClient.local(server), host, caller, requestId);
+          return client.call(operation, request, observer);
+        } catch (IOException e) {
+          throw new ApiException(Problems.of(e), e);
+        }
+      }
+    };
   }
 
   @Override

@@ -179,7 +179,12 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     if (owner == null && (before == null || !before.chain().equals(now.chain()))) {
       parts.definitions().catchUp(disk, before == null ? null : before.disk());
     }
-    if (before != null && !Set.copyOf(now.chain()).containsAll(before.chain())) {
+    // A QEMU may be older than this task, and so have missed any number of merges.
+    boolean merged =
+        before == null
+            ? owner != null && !owner.served()
+            : !Set.copyOf(now.chain()).containsAll(before.chain());
+    if (merged) {
       new ChainRefresh(context, parts.runners(), parts.definitions())
           .mergedElsewhere(disk.site(), disk.disk());
     }
