@@ -8,6 +8,18 @@ import java.util.random.RandomGenerator;
 ///
 /// @param value prints as `-Dvarve.seed=value`, which runs the same again
 public record Seed(long value) {
+  /// The seed of `-Dvarve.seed`, or a new one. Under continuous integration it is derived from the
+  /// test's name, so that a change is judged by what it changes.
+  public static Seed forTest(String name) {
+    if (Seeds.number(Seeds.SEED) > 0) {
+      return new Seed(Seeds.number(Seeds.SEED));
+    }
+    return new Seed(
+        System.getenv("CI") == null
+            ? new SplittableRandom().nextLong(1, 1L << 40)
+            : 1 + Integer.toUnsignedLong(name.hashCode()));
+  }
+
   /// A new generator, the same each time.
   public RandomGenerator random() {
     return new SplittableRandom(value);

@@ -29,21 +29,13 @@ final class Seeds implements TestTemplateInvocationContextProvider {
       ExtensionContext context) {
     int byDefault = context.getRequiredTestMethod().getAnnotation(SeededTest.class).value();
     boolean fixed = number(SEED) > 0;
-    long first = fixed ? number(SEED) : chosen(context);
+    long first = Seed.forTest(context.getRequiredTestMethod().toString()).value();
     long count = number(ITERATIONS) > 0 ? number(ITERATIONS) : fixed ? 1 : byDefault;
     return IntStream.range(0, Math.toIntExact(count))
         .mapToObj(i -> new Invocation(new Seed(first + i)));
   }
 
-  /// A new seed each time; under continuous integration one that belongs to the test, so that a
-  /// change is judged by what it changes. New seeds are for the long runs and for developers.
-  private static long chosen(ExtensionContext context) {
-    return System.getenv("CI") == null
-        ? new SplittableRandom().nextLong(1, 1L << 40)
-        : 1 + Integer.toUnsignedLong(context.getRequiredTestMethod().toString().hashCode());
-  }
-
-  private static long number(String property) {
+  static long number(String property) {
     String text = System.getProperty(property, "").strip();
     return text.isEmpty() ? 0 : Long.parseLong(text);
   }

@@ -60,8 +60,11 @@ final class History {
     events.add(event);
   }
 
+  /// Also prints it, because a run takes minutes.
   void note(String text) {
-    add(new Note(text, Instant.now(), now()));
+    Note note = new Note(text, Instant.now(), now());
+    add(note);
+    System.out.printf("%tT %s%n", note.at().toEpochMilli(), text);
   }
 
   synchronized <E extends Event> List<E> events(Class<E> type) {

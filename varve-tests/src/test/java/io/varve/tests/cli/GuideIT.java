@@ -74,8 +74,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // DisasterRecoveryIT types that page, on a host of its own.
-    assertWork("g", pages.stream().filter(page -> !page.endsWith("disaster-recovery.md")).toList());
+    // DisasterRecoveryIT types its page on a host of its own, and a cluster needs several.
+    Pattern elsewhere = Pattern.compile("/(disaster-recovery|cluster[\\w-]*)\\.md$");
+    assertWork(
+        "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }
 
   private static void assertWork(String directory, List<Path> pages) throws IOException {

@@ -17,32 +17,33 @@ import java.util.regex.Pattern;
 /// | a `console` block | commands after the prompt `$ ` or `HOST$ `, each followed by its output |
 /// | an `sh` block | commands whose output is not shown |
 /// | `<!-- guest: ACTION VM -->` | something that a guest does between two commands |
+/// | `<!-- host: ACTION HOST -->` | the same for a host of a cluster |
 ///
 /// Other blocks are not run.
-final class GuidePage {
+public final class GuidePage {
   private static final Pattern PROMPT = Pattern.compile("(\\w*)\\$ (.*)");
-  private static final Pattern GUEST = Pattern.compile("<!-- guest: (\\w+) (\\w+) -->");
+  private static final Pattern GUEST = Pattern.compile("<!-- (?:guest|host): (\\w+) (\\w+) -->");
 
-  sealed interface Step {}
+  public sealed interface Step {}
 
-  record GuestAction(String action, String vm) implements Step {}
+  public record GuestAction(String action, String vm) implements Step {}
 
   /// @param host the name before the prompt; empty for the VM host
   /// @param outputStart index of the first line after the command
   /// @param outputEnd index of the first line after its output
   /// @param showsOutput false in an `sh` block
-  record Command(String host, String text, int outputStart, int outputEnd, boolean showsOutput)
+  public record Command(String host, String text, int outputStart, int outputEnd, boolean showsOutput)
       implements Step {}
 
   private final Path file;
   private final List<String> lines;
 
-  GuidePage(Path file) throws IOException {
+  public GuidePage(Path file) throws IOException {
     this.file = file;
     this.lines = Files.readAllLines(file);
   }
 
-  List<Step> steps() {
+  public List<Step> steps() {
     List<Step> steps = new ArrayList<>();
     String block = "";
     int next = 0;
@@ -85,14 +86,14 @@ final class GuidePage {
     return PROMPT.matcher(line).matches();
   }
 
-  String shownOutput(Command command) {
+  public String shownOutput(Command command) {
     return String.join("\n", lines.subList(command.outputStart(), command.outputEnd()));
   }
 
   /// Writes the page with these outputs in place of the shown ones.
   ///
   /// @param outputs in the order of the page
-  void rewrite(Map<Command, String> outputs) throws IOException {
+  public void rewrite(Map<Command, String> outputs) throws IOException {
     List<String> updated = new ArrayList<>();
     int copied = 0;
     for (Map.Entry<Command, String> output : outputs.entrySet()) {
@@ -105,7 +106,7 @@ final class GuidePage {
   }
 
   /// The output without what differs between runs and machines: ids, times, sizes and layout.
-  static String comparable(String output) {
+  public static String comparable(String output) {
     return output
         .replaceAll("\\b[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\\b", "ID")
         .replaceAll("\\b([0-9a-f]{8}){1,2}\\b", "ID")

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.campaign;
+
+import io.varve.testkit.Seed;
+import io.varve.testkit.ThreeHosts;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// A cluster on a real store, from its set-up by the guide through a seeded sequence of faults.
+///
+/// `-Dvarve.iterations=MINUTES` repeats the faults for that long, and `-Dvarve.store=gluster` uses
+/// GlusterFS. A failure keeps the history and the servers' logs.
+class ClusterCampaignIT {
+  private static final ThreeHosts.Store STORE =
+      ThreeHosts.Store.valueOf(System.getProperty("varve.store", "ceph").toUpperCase(Locale.ROOT));
+
+  @TempDir Path folder;
+
+  @Test
+  void nothingAcknowledgedIsLostAndNoDiskHasTwoWriters() throws IOException {
+    String minutes = System.getProperty("varve.iterations", "");
+    Duration duration = Duration.ofMinutes(minutes.isBlank() ? 0 : Long.parseLong(minutes));
+    Seed seed = Seed.forTest(getClass().getName());
+    System.out.println(seed);
+    try (Hosts hosts = new Hosts(folder, STORE, duration.plusHours(1))) {
+      try {
+        GuideRun guide = new GuideRun(hosts);
+        guide.createCluster();
+        if (!Boolean.getBoolean("varve.faults.only")) {
+          guide.runGuest();
+        }
+        new Campaign(hosts, seed).run(duration);
+      } catch (IOException | RuntimeException | AssertionError e) {
+        throw new AssertionError("%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);
+      }
+    }
+  }
+}

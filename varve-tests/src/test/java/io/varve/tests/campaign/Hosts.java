@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.campaign;
+
+import io.varve.testkit.ThreeHosts;
+import io.varve.testkit.ToolRun;
+import io.varve.tests.Checkout;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/// The three hosts of the campaign, each with its server. Thread-safe.
+final class Hosts implements Closeable {
+  static final List<Integer> ALL = List.of(1, 2, 3);
+  static final String API_SOCKET = "/run/varve/varve-api.sock";
+  static final String SERVER = "serve";
+  static final Path PROGRAMS = Path.of(System.getProperty("varve.home"), "bin");
+
+  /// Far beyond what any step takes, even on an overloaded machine.
+  static final Duration PATIENCE = Duration.ofMinutes(8);
+
+  private static final Duration POLL = Duration.ofMillis(250);
+
+  final ThreeHosts bed;
+  final ThreeHosts.Store store;
+  final History history = new History();
+  final Path folder;
+
+  Hosts(Path folder, ThreeHosts.Store store, Duration lifetime) throws IOException {
+    this.folder = folder;
+    this.store = store;
+    this.bed = ThreeHosts.start(Checkout.root(), folder, store, lifetime);
+  }
+
+  static List<Integer> except(int host) {
+    return ALL.stream().filter(each -> each != host).toList();
+  }
+
+  /// Runs a shell command that finds `varve` on its path, and records it.
+  ToolRun shell(int host, String command) throws IOException {
+    String script = "exec 2>&1; PATH=$0:$PATH COLUMNS=100; export COLUMNS; cd \"$1\"; " + command;
+    history.note("h%d$ %s".formatted(host, command));
+    ToolRun run =
+        ToolRun.of(bed.command(host, "bash", "-c", script, PROGRAMS.toString(), folder.toString()), PATIENCE);
+    history.note("h%d: exit %d: %s%n%s".formatted(host, run.exit(), command, run.out().strip()));
+    return run;
+  }
+
+  /// Sends a request to a host's server. That costs far less than starting a command.
+  ///
+  /// @param body JSON with single quotes; empty for none
+  ToolRun api(int host, String method, String path, String body) throws IOException {
+    List<String> curl = bed.command(host, "curl", "-sS", "--fail-with-body", "-X", method);
+    curl.addAll(List.of("--unix-socket", API_SOCKET, "http://varve/api/v1" + path));
+    if (!body.isEmpty()) {
+      curl.addAll(List.of("-H", "Content-Type: application/json", "-d", body.replace('\'', '"')));
+    }
+    ToolRun run = ToolRun.of(curl, PATIENCE);
+    if (!method.equals("GET")) {
+      history.note("h%d: %s %s %s: %s".formatted(host, method, path, body, run.exit() == 0 ? "done" : run.out() + run.err().strip()));
+    }
+    return run;
+  }
+
+  /// The result of a `GET`; a missing node if it failed.
+  JsonNode get(int host, String path) throws IOException {
+    ToolRun run = api(host, "GET", path, "");
+    return JsonMapper.shared().readTree(run.exit() == 0 ? run.out() : "");
+  }
+
+  interface Condition {
+    boolean holds() throws IOException;
+  }
+
+  void await(String what, Condition condition) throws IOException {
+    long start = System.nanoTime();
+    while (!condition.holds()) {
+      if (System.nanoTime() - start > PATIENCE.toNanos()) {
+        throw new AssertionError("timed out waiting for " + what);
+      }
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+  }
+
+  interface Request {
+    ToolRun send() throws IOException;
+  }
+
+  /// On an overloaded machine leases expire and pools seem to hang without any fault. Repeats a
+  /// request for as long as it is refused for such a reason, and returns its last result.
+  ToolRun patiently(Request request) throws IOException {
+    List<ToolRun> runs = new ArrayList<>();
+    await(
+        "a request that is not refused for the time being",
+        () -> {
+          ToolRun run = request.send();
+          runs.add(run);
+          return run.exit() == 0
+              || !run.out().matches("(?s).*(quorum|majority|unreachable|does not respond|is alive|is down|[Tt]ry again|already being taken over).*");
+        });
+    return runs.getLast();
+  }
+
+  void startServer(int host) throws IOException {
+    bed.spawn(host, SERVER, PROGRAMS.resolve("varve").toString(), "serve", "--listen", "/run/varve");
+  }
+
+  void awaitServer(int host) throws IOException {
+    await("the server of h" + host, () -> !get(host, "/cluster").isMissingNode());
+  }
+
+  /// Waits until every host sees all three, and can read the pool.
+  void awaitCluster() throws IOException {
+    for (int host : ALL) {
+      await(
+          "h" + host + " to see all hosts",
+          () -> get(host, "/cluster").path("members").valueStream().filter(member -> member.path("alive").asBoolean()).count() == ALL.size());
+      await("h" + host + " to read the pool", () -> !get(host, "/pools/main").isMissingNode());
+    }
+  }
+
+  /// True if another host has a quorum, and sees that this one's lease has expired.
+  boolean isDown(int host, int seenBy) throws IOException {
+    JsonNode status = get(seenBy, "/cluster");
+    return status.path("quorum").asBoolean(false)
+        && !status.path("members").path(host - 1).path("alive").asBoolean();
+  }
+
+  /// Undoes [ThreeHosts#kill].
+  void boot(int host) throws IOException {
+    bed.boot(host);
+    startServer(host);
+  }
+
+  /// Keeps the history and the logs for the analysis of a failure, and returns their directory.
+  Path saveEvidence() throws IOException {
+    Path kept = Files.createTempDirectory("varve-campaign-");
+    history.save(kept.resolve("history"));
+    for (int host : ALL) {
+      Path log = bed.directory(host).resolve(SERVER + ".log");
+      if (Files.exists(log)) {
+        Files.copy(log, kept.resolve("h" + host + ".log"));
+      }
+    }
+    return kept;
+  }
+
+  @Override
+  public void close() throws IOException {
+    bed.close();
+  }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.campaign;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import static org.assertj.core.api.Assertions.assertThat;
+
+/// A served disk and its succession of writers. It is registered as a VM of the same name.
+final class Workload {
+  final String disk;
+  private final Hosts hosts;
+  private final AtomicLong numbers = new AtomicLong();
+  private int generations;
+  private @Nullable Writer writer;
+
+  Workload(Hosts hosts, String disk) {
+    this.hosts = hosts;
+    this.disk = disk;
+  }
+
+  Writer writer() {
+    return Objects.requireNonNull(writer);
+  }
+
+  /// Starts a new writer on a host, and returns when it has flushed a write. The old one, if any,
+  /// is left alone. [#resume] must follow.
+  void open(int host) throws IOException {
+    hosts.await(
+        "a writer of %s on h%d".formatted(disk, host),
+        () -> {
+          writer = new Writer(hosts, host, disk, ++generations, numbers);
+          boolean written = writer.write(true);
+          if (!written) {
+            // Its server refuses it while the pool seems to hang.
+            writer.quit();
+          }
+          return written;
+        });
+  }
+
+  /// Records what the disk contains before later writes can hide a loss, and lets the writer go on.
+  void resume() throws IOException {
+    Path raw = hosts.folder.resolve(disk + ".raw");
+    long start = hosts.history.now();
+    String convert = "qemu-img convert --image-opts %s %s".formatted(Writer.options(disk), raw);
+    hosts.patiently(() -> hosts.shell(writer().host, convert)).ok();
+    hosts.history.add(new History.Read(disk, disk, Blocks.consume(raw), start, hosts.history.now()));
+    writer().start();
+  }
+
+  /// What a platform does after it has started a VM.
+  void register() throws IOException {
+    String body = "{'name':'%s','address':'serve:%s#main/%1$s'}".formatted(disk, Hosts.API_SOCKET);
+    hosts.patiently(() -> hosts.api(writer().host, "POST", "/vms", body)).ok();
+  }
+
+  /// The hand-over of plain QEMU: both sides are connected while the source still writes.
+  ///
+  /// @param via the host that gets the requests
+  void migrate(int target, int via) throws IOException {
+    String path = "/vms/" + disk + "/migration";
+    Writer source = writer();
+    hosts.patiently(() -> hosts.api(via, "POST", path, "{'host':'h" + target + "'}")).ok();
+    awaitProgress();
+    hosts.await(source + " to pause", source::halt);
+    open(target);
+    resume();
+    stop(source);
+    hosts.patiently(() -> hosts.api(via, "POST", path + "/finish", "{}")).ok();
+    awaitProgress();
+  }
+
+  void awaitProgress() throws IOException {
+    Writer current = writer();
+    long before = current.flushes();
+    hosts.await(
+        "progress of " + current,
+        () -> {
+          assertThat(current.hasExited()).as("%s has exited", current).isFalse();
+          return current.flushes() > before + 1;
+        });
+  }
+
+  void stop(Writer which) throws IOException {
+    hosts.await(which + " to pause", which::halt);
+    which.quit();
+    hosts.await(which + " to exit", which::hasExited);
+  }
+}
