@@ -43,7 +43,8 @@ final class Blocks {
     byte[] image = Files.readAllBytes(raw);
     Files.delete(raw);
     return IntStream.range(0, COUNT)
-        .mapToObj(block -> number(block, Arrays.copyOfRange(image, offset(block), offset(block) + SIZE)))
+        .mapToObj(
+            block -> number(block, Arrays.copyOfRange(image, offset(block), offset(block) + SIZE)))
         .toList();
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.testkit.Seed;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
@@ -14,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// Writers and operators on all hosts, and a seeded sequence of faults. Each fault is undone before
 /// the next one, and everything must then work again.
@@ -96,15 +97,24 @@ final class Campaign {
       workload.register();
       workload.resume();
     }
-    Hosts.ALL.forEach(host -> operators.add(new Operator(hosts, host, disks, seed.random(host), images)));
+    Hosts.ALL.forEach(
+        host -> operators.add(new Operator(hosts, host, disks, seed.random(host), images)));
   }
 
   private void setTakeover(int host, String mode) throws IOException {
-    hosts.patiently(() -> hosts.api(host, "PUT", "/pools/main/settings", "{'takeover':'" + mode + "'}")).ok();
+    hosts
+        .patiently(
+            () -> hosts.api(host, "PUT", "/pools/main/settings", "{'takeover':'" + mode + "'}"))
+        .ok();
     for (int each : Hosts.ALL) {
       hosts.await(
           "h" + each + " to report the setting",
-          () -> hosts.get(host, "/hosts/h" + each + "/takeover").at("/pools/0/mode").asString("").equals(mode));
+          () ->
+              hosts
+                  .get(host, "/hosts/h" + each + "/takeover")
+                  .at("/pools/0/mode")
+                  .asString("")
+                  .equals(mode));
     }
   }
 
@@ -126,7 +136,8 @@ final class Campaign {
       case MIGRATION -> workload.migrate(other, pick(Hosts.ALL));
       case BROKEN_LINK -> breakLink(victim, other);
       case LOST_MAJORITY -> loseMajority(workload, other);
-      case DISCONNECTED, CUT_FROM_PEERS, FROZEN_SERVER, KILLED_HOST -> failOver(fault, victim, other);
+      case DISCONNECTED, CUT_FROM_PEERS, FROZEN_SERVER, KILLED_HOST ->
+          failOver(fault, victim, other);
     }
   }
 
@@ -144,11 +155,15 @@ final class Campaign {
     hosts.bed.block(2, 3);
     hosts.bed.block(3, 1);
     int owner = workload.writer().host;
-    hosts.await("the loss of the quorum", () -> !hosts.get(owner, "/cluster").path("quorum").asBoolean(true));
+    hosts.await(
+        "the loss of the quorum",
+        () -> !hosts.get(owner, "/cluster").path("quorum").asBoolean(true));
     String snapshots = "/pools/main/disks/" + workload.disk + "/snapshots";
     // It is not in the history, so the checker reports it if it exists in the end.
-    assertThat(hosts.api(owner, "POST", snapshots, "{'name':'refused'}").out()).contains("no-quorum");
-    assertThat(hosts.api(other, "POST", "/hosts/h" + owner + "/takeover", "{}").out()).contains("no-quorum");
+    assertThat(hosts.api(owner, "POST", snapshots, "{'name':'refused'}").out())
+        .contains("no-quorum");
+    assertThat(hosts.api(other, "POST", "/hosts/h" + owner + "/takeover", "{}").out())
+        .contains("no-quorum");
     for (Workload each : workloads) {
       each.awaitProgress();
     }
@@ -158,14 +173,16 @@ final class Campaign {
   }
 
   private void failOver(Fault fault, int victim, int other) throws IOException {
-    List<Workload> affected = workloads.stream().filter(each -> each.writer().host == victim).toList();
+    List<Workload> affected =
+        workloads.stream().filter(each -> each.writer().host == victim).toList();
     List<Writer> old = affected.stream().map(Workload::writer).toList();
     boolean ceph = hosts.store == ThreeHosts.Store.CEPH;
     long start = System.nanoTime();
     inject(fault, victim);
     if (!ceph && (fault == Fault.CUT_FROM_PEERS || fault == Fault.FROZEN_SERVER)) {
       // GlusterFS has no eviction, so the host keeps its locks and its disks.
-      assertThat(takeOver(victim, other, "{'waitSeconds':2}").out()).contains("takeover-incomplete");
+      assertThat(takeOver(victim, other, "{'waitSeconds':2}").out())
+          .contains("takeover-incomplete");
       undo(fault, victim);
       return;
     }
@@ -173,7 +190,8 @@ final class Campaign {
     for (Workload workload : affected) {
       workload.open(other);
     }
-    System.out.printf("%s: writable again after %.1f s%n", fault, (System.nanoTime() - start) / 1e9);
+    System.out.printf(
+        "%s: writable again after %.1f s%n", fault, (System.nanoTime() - start) / 1e9);
     for (Workload workload : affected) {
       workload.register();
       workload.resume();

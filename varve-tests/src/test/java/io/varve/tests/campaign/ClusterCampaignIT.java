@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,7 +35,8 @@ class ClusterCampaignIT {
         }
         new Campaign(hosts, seed).run(duration);
       } catch (IOException | RuntimeException | AssertionError e) {
-        throw new AssertionError("%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);
+        throw new AssertionError(
+            "%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);
       }
     }
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -8,7 +10,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import static org.assertj.core.api.Assertions.assertThat;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -33,7 +34,8 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
     for (Operator.Image image : images.values()) {
       if (files.containsKey(image.name())) {
         List<Long> blocks = read(files.get(image.name()));
-        hosts.history.add(new History.Read(image.disk(), image.name(), blocks, image.start(), image.end()));
+        hosts.history.add(
+            new History.Read(image.disk(), image.name(), blocks, image.start(), image.end()));
       }
     }
     System.out.printf(
@@ -54,9 +56,12 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
       files.put(disk.path("name").asString(), disk.path("file").asString());
     }
     for (String disk : disks) {
-      for (JsonNode snapshot : get(host, "/pools/main/disks/" + disk + "/snapshots").at("/trees/0/nodes")) {
-        if (snapshot.path("role").asString().equals("snapshot") && snapshot.path("disk").asString().equals("main/" + disk)) {
-          files.put(disk + "@" + snapshot.path("name").asString(), snapshot.path("file").asString());
+      for (JsonNode snapshot :
+          get(host, "/pools/main/disks/" + disk + "/snapshots").at("/trees/0/nodes")) {
+        if (snapshot.path("role").asString().equals("snapshot")
+            && snapshot.path("disk").asString().equals("main/" + disk)) {
+          files.put(
+              disk + "@" + snapshot.path("name").asString(), snapshot.path("file").asString());
         }
       }
     }
@@ -68,7 +73,8 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
   }
 
   private JsonNode get(int host, String path) throws IOException {
-    return JsonMapper.shared().readTree(hosts.patiently(() -> hosts.api(host, "GET", path, "")).ok().out());
+    return JsonMapper.shared()
+        .readTree(hosts.patiently(() -> hosts.api(host, "GET", path, "")).ok().out());
   }
 
   /// QEMU is the referee.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
 import io.varve.tests.Checkout;
@@ -15,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// Types the cluster guide on the three hosts, with a real guest under each host's libvirtd.
 final class GuideRun {
@@ -65,7 +66,9 @@ final class GuideRun {
     if (WRITE) {
       page.rewrite(outputs);
     } else {
-      assertThat(differences).as("If the new output is right, run with -Dvarve.guide=write").isEmpty();
+      assertThat(differences)
+          .as("If the new output is right, run with -Dvarve.guide=write")
+          .isEmpty();
     }
   }
 
@@ -81,7 +84,8 @@ final class GuideRun {
     outputs.put(command, output);
     String shown = page.shownOutput(command);
     if (!comparable(shown).equals(comparable(output))) {
-      differences.add("%n%s%n--- shown%n%s%n--- actual%n%s".formatted(command.text(), shown, output));
+      differences.add(
+          "%n%s%n--- shown%n%s%n--- actual%n%s".formatted(command.text(), shown, output));
     }
   }
 
@@ -167,8 +171,17 @@ final class GuideRun {
   private void awaitGuest(int host) throws IOException {
     long before = lastNumber(host, "wrote");
     hosts.await("the guest on h" + host, () -> lastNumber(host, "wrote") > before);
-    hosts.await("the report of the VM", () -> !hosts.get(host, "/hosts/h" + host + "/takeover").path("vms").isEmpty());
-    hosts.await("the owner of its disk", () -> hosts.get(host, "/pools/main/disks/" + VM).at("/owner/host").asString("").equals("h" + host));
+    hosts.await(
+        "the report of the VM",
+        () -> !hosts.get(host, "/hosts/h" + host + "/takeover").path("vms").isEmpty());
+    hosts.await(
+        "the owner of its disk",
+        () ->
+            hosts
+                .get(host, "/pools/main/disks/" + VM)
+                .at("/owner/host")
+                .asString("")
+                .equals("h" + host));
   }
 
   private void requireRestarted(int host) throws IOException {
@@ -178,7 +191,9 @@ final class GuideRun {
   }
 
   private void awaitRemoved(int host) throws IOException {
-    hosts.await("h" + host + " to remove the VM", () -> hosts.bed.run(host, "virsh", "list", "--all", "--name").ok().out().isBlank());
+    hosts.await(
+        "h" + host + " to remove the VM",
+        () -> hosts.bed.run(host, "virsh", "list", "--all", "--name").ok().out().isBlank());
   }
 
   /// Exactly one of the other hosts must restart the guest.
@@ -186,17 +201,26 @@ final class GuideRun {
     List<Integer> others = Hosts.except(victim);
     hosts.await(
         "the report of the setting",
-        () -> hosts.get(victim, "/hosts/h" + victim + "/takeover").at("/pools/0/mode").asString("").equals("restart"));
+        () ->
+            hosts
+                .get(victim, "/hosts/h" + victim + "/takeover")
+                .at("/pools/0/mode")
+                .asString("")
+                .equals("restart"));
     for (int host : others) {
       Files.deleteIfExists(console(host));
     }
     long start = System.nanoTime();
     hosts.bed.kill(victim);
     durable = lastNumber(victim, "wrote");
-    hosts.await("an automatic restart", () -> others.stream().map(this::console).anyMatch(Files::exists));
-    System.out.printf("automatic takeover: QEMU started after %.1f s%n", (System.nanoTime() - start) / 1e9);
+    hosts.await(
+        "an automatic restart", () -> others.stream().map(this::console).anyMatch(Files::exists));
+    System.out.printf(
+        "automatic takeover: QEMU started after %.1f s%n", (System.nanoTime() - start) / 1e9);
     int taker = Files.exists(console(others.getFirst())) ? others.getFirst() : others.getLast();
-    hosts.patiently(() -> hosts.api(taker, "PUT", "/pools/main/settings", "{'takeover':'manual'}")).ok();
+    hosts
+        .patiently(() -> hosts.api(taker, "PUT", "/pools/main/settings", "{'takeover':'manual'}"))
+        .ok();
     hosts.boot(victim);
     hosts.bed.startLibvirt(victim);
     requireRestarted(taker);
@@ -210,7 +234,11 @@ final class GuideRun {
   private void verifyDisk(int host) throws IOException {
     long last = lastNumber(host, "wrote");
     hosts.shell(host, "virsh destroy " + VM).ok();
-    hosts.patiently(() -> hosts.shell(host, "qemu-img convert $(varve disk path " + VM + ") guest.raw")).ok();
-    assertThat(GuestNumbers.of(hosts.folder.resolve("guest.raw")).last()).isGreaterThanOrEqualTo(last);
+    hosts
+        .patiently(
+            () -> hosts.shell(host, "qemu-img convert $(varve disk path " + VM + ") guest.raw"))
+        .ok();
+    assertThat(GuestNumbers.of(hosts.folder.resolve("guest.raw")).last())
+        .isGreaterThanOrEqualTo(last);
   }
 }

@@ -47,7 +47,9 @@ final class Hosts implements Closeable {
     String script = "exec 2>&1; PATH=$0:$PATH COLUMNS=100; export COLUMNS; cd \"$1\"; " + command;
     history.note("h%d$ %s".formatted(host, command));
     ToolRun run =
-        ToolRun.of(bed.command(host, "bash", "-c", script, PROGRAMS.toString(), folder.toString()), PATIENCE);
+        ToolRun.of(
+            bed.command(host, "bash", "-c", script, PROGRAMS.toString(), folder.toString()),
+            PATIENCE);
     history.note("h%d: exit %d: %s%n%s".formatted(host, run.exit(), command, run.out().strip()));
     return run;
   }
@@ -63,7 +65,14 @@ final class Hosts implements Closeable {
     }
     ToolRun run = ToolRun.of(curl, PATIENCE);
     if (!method.equals("GET")) {
-      history.note("h%d: %s %s %s: %s".formatted(host, method, path, body, run.exit() == 0 ? "done" : run.out() + run.err().strip()));
+      history.note(
+          "h%d: %s %s %s: %s"
+              .formatted(
+                  host,
+                  method,
+                  path,
+                  body,
+                  run.exit() == 0 ? "done" : run.out() + run.err().strip()));
     }
     return run;
   }
@@ -102,13 +111,17 @@ final class Hosts implements Closeable {
           ToolRun run = request.send();
           runs.add(run);
           return run.exit() == 0
-              || !run.out().matches("(?s).*(quorum|majority|unreachable|does not respond|is alive|is down|[Tt]ry again|already being taken over).*");
+              || !run.out()
+                  .matches(
+                      "(?s).*(quorum|majority|unreachable|does not respond|is alive|is down|[Tt]ry"
+                          + " again|already being taken over).*");
         });
     return runs.getLast();
   }
 
   void startServer(int host) throws IOException {
-    bed.spawn(host, SERVER, PROGRAMS.resolve("varve").toString(), "serve", "--listen", "/run/varve");
+    bed.spawn(
+        host, SERVER, PROGRAMS.resolve("varve").toString(), "serve", "--listen", "/run/varve");
   }
 
   void awaitServer(int host) throws IOException {
@@ -120,7 +133,13 @@ final class Hosts implements Closeable {
     for (int host : ALL) {
       await(
           "h" + host + " to see all hosts",
-          () -> get(host, "/cluster").path("members").valueStream().filter(member -> member.path("alive").asBoolean()).count() == ALL.size());
+          () ->
+              get(host, "/cluster")
+                      .path("members")
+                      .valueStream()
+                      .filter(member -> member.path("alive").asBoolean())
+                      .count()
+                  == ALL.size());
       await("h" + host + " to read the pool", () -> !get(host, "/pools/main").isMissingNode());
     }
   }

@@ -44,13 +44,19 @@ final class Operator {
   private int names;
 
   /// @param attempted gets every image that may exist
-  Operator(Hosts hosts, int host, List<String> disks, RandomGenerator random, Map<String, Image> attempted) {
+  Operator(
+      Hosts hosts,
+      int host,
+      List<String> disks,
+      RandomGenerator random,
+      Map<String, Image> attempted) {
     this.hosts = hosts;
     this.host = host;
     this.disks = disks;
     this.random = random;
     this.attempted = attempted;
-    this.done = CompletableFuture.runAsync(this::run, task -> Thread.ofPlatform().daemon().start(task));
+    this.done =
+        CompletableFuture.runAsync(this::run, task -> Thread.ofPlatform().daemon().start(task));
   }
 
   private void run() {
@@ -84,7 +90,13 @@ final class Operator {
       String address = disk + "@" + name;
       String path = "/pools/main/disks/" + disk + "/snapshots";
       History.Change create =
-          change(true, address, "snapshot create main/" + address, "POST", path, "{'name':'" + name + "'}");
+          change(
+              true,
+              address,
+              "snapshot create main/" + address,
+              "POST",
+              path,
+              "{'name':'" + name + "'}");
       created(new Image(address, disk, create.start(), create.end()), create);
     }
   }
@@ -97,12 +109,16 @@ final class Operator {
   }
 
   private History.Change change(
-      boolean creates, String name, String command, String method, String path, String body) throws IOException {
+      boolean creates, String name, String command, String method, String path, String body)
+      throws IOException {
     long start = hosts.history.now();
     ToolRun run =
-        random.nextInt(COMMANDS) == 0 ? hosts.shell(host, "varve " + command) : hosts.api(host, method, path, body);
+        random.nextInt(COMMANDS) == 0
+            ? hosts.shell(host, "varve " + command)
+            : hosts.api(host, method, path, body);
     History.Change change =
-        new History.Change(creates, name, start, run.exit() == 0 ? hosts.history.now() : History.NEVER);
+        new History.Change(
+            creates, name, start, run.exit() == 0 ? hosts.history.now() : History.NEVER);
     hosts.history.add(change);
     if (run.exit() == 0) {
       acknowledged.incrementAndGet();
@@ -112,7 +128,8 @@ final class Operator {
 
   void awaitProgress() throws IOException {
     long before = acknowledged.get();
-    hosts.await("an operation through h" + host, () -> done.isDone() || acknowledged.get() > before);
+    hosts.await(
+        "an operation through h" + host, () -> done.isDone() || acknowledged.get() > before);
     done.getNow(null);
   }
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// A served disk and its succession of writers. It is registered as a VM of the same name.
 final class Workload {
@@ -47,7 +48,8 @@ final class Workload {
     long start = hosts.history.now();
     String convert = "qemu-img convert --image-opts %s %s".formatted(Writer.options(disk), raw);
     hosts.patiently(() -> hosts.shell(writer().host, convert)).ok();
-    hosts.history.add(new History.Read(disk, disk, Blocks.consume(raw), start, hosts.history.now()));
+    hosts.history.add(
+        new History.Read(disk, disk, Blocks.consume(raw), start, hosts.history.now()));
     writer().start();
   }
 

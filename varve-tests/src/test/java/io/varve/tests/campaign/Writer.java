@@ -34,7 +34,8 @@ final class Writer {
   private String lastError = "";
 
   /// @param numbers shared by all writers of the disk
-  Writer(Hosts hosts, int host, String disk, int generation, AtomicLong numbers) throws IOException {
+  Writer(Hosts hosts, int host, String disk, int generation, AtomicLong numbers)
+      throws IOException {
     this.host = host;
     this.history = hosts.history;
     this.disk = disk;
@@ -43,7 +44,8 @@ final class Writer {
     this.source = hosts.folder.resolve("block-" + disk + "-" + generation);
     String image = options(disk) + ",reconnect-delay=3600";
     this.process =
-        new ProcessBuilder(hosts.bed.command(host, "qemu-io", "-t", "writeback", "--image-opts", image))
+        new ProcessBuilder(
+                hosts.bed.command(host, "qemu-io", "-t", "writeback", "--image-opts", image))
             .redirectErrorStream(true)
             .start();
     this.commands = process.outputWriter();
@@ -63,9 +65,14 @@ final class Writer {
     long start = history.now();
     boolean done = false;
     try {
-      done = send("write%s -s %s %d %d".formatted(flush ? " -f" : "", source, Blocks.offset(block), Blocks.SIZE));
+      done =
+          send(
+              "write%s -s %s %d %d"
+                  .formatted(flush ? " -f" : "", source, Blocks.offset(block), Blocks.SIZE));
     } finally {
-      history.add(new History.Write(disk, generation, block, number, flush, start, done ? history.now() : History.NEVER));
+      history.add(
+          new History.Write(
+              disk, generation, block, number, flush, start, done ? history.now() : History.NEVER));
     }
     if (done && flush) {
       flushes.incrementAndGet();

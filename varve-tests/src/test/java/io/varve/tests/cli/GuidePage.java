@@ -32,7 +32,8 @@ public final class GuidePage {
   /// @param outputStart index of the first line after the command
   /// @param outputEnd index of the first line after its output
   /// @param showsOutput false in an `sh` block
-  public record Command(String host, String text, int outputStart, int outputEnd, boolean showsOutput)
+  public record Command(
+      String host, String text, int outputStart, int outputEnd, boolean showsOutput)
       implements Step {}
 
   private final Path file;
