@@ -20,7 +20,7 @@ final class Hosts implements Closeable {
   static final List<Integer> ALL = List.of(1, 2, 3);
   static final String API_SOCKET = "/run/varve/varve-api.sock";
   static final String SERVER = "serve";
-  static final Path PROGRAMS = Path.of(System.getProperty("varve.home"), "bin");
+  private static final String VARVE = System.getProperty("varve.home") + "/bin/varve";
 
   /// Far beyond what any step takes, even on an overloaded machine.
   static final Duration PATIENCE = Duration.ofMinutes(8);
@@ -42,13 +42,13 @@ final class Hosts implements Closeable {
     return ALL.stream().filter(each -> each != host).toList();
   }
 
-  /// Runs a shell command that finds `varve` on its path, and records it.
+  /// Runs a shell command, and records it. Only `varve` is ours; `qemu-img` must be QEMU's.
   ToolRun shell(int host, String command) throws IOException {
-    String script = "exec 2>&1; PATH=$0:$PATH COLUMNS=100; export COLUMNS; cd \"$1\"; " + command;
+    String script = "exec 2>&1; varve() { COLUMNS=100 \"$0\" \"$@\"; }; cd \"$1\"; " + command;
     history.note("h%d$ %s".formatted(host, command));
     ToolRun run =
         ToolRun.of(
-            bed.command(host, "bash", "-c", script, PROGRAMS.toString(), folder.toString()),
+            bed.command(host, "bash", "-c", script, VARVE, folder.toString()),
             PATIENCE);
     history.note("h%d: exit %d: %s%n%s".formatted(host, run.exit(), command, run.out().strip()));
     return run;
@@ -121,7 +121,7 @@ final class Hosts implements Closeable {
 
   void startServer(int host) throws IOException {
     bed.spawn(
-        host, SERVER, PROGRAMS.resolve("varve").toString(), "serve", "--listen", "/run/varve");
+        host, SERVER, VARVE, "serve", "--listen", "/run/varve");
   }
 
   void awaitServer(int host) throws IOException {
