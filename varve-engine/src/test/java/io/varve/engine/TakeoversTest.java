@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
+import io.varve.engine.serve.Attachment;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -119,6 +120,12 @@ class TakeoversTest {
     assertThat(Attachments.of(first).local(null))
         .singleElement()
         .matches(row -> row.isRevoked() && row.hasLostWrites());
+    Attachment taken = Attachments.of(first).local(null).getFirst();
+    Attachments.of(first).forget(taken, taken.clients());
+    assertThat(Attachments.of(first).local(null)).as("until its logs are deleted").hasSize(1);
+    Attachments.of(first).acknowledgeTakeover(taken);
+    Attachments.of(first).forget(taken, taken.clients());
+    assertThat(Attachments.of(first).local(null)).isEmpty();
     assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
     assertThat(takeovers.seize(owner, () -> {})).isFalse();
     assertThat(Attachments.of(second).isAttached(DISK)).isTrue();

@@ -47,7 +47,8 @@ public interface Attachments {
   /// pending reset and a revocation.
   void release(Attachment attachment);
 
-  /// Removes processes from a revoked attachment, and deletes it with the last one.
+  /// Removes processes from a revoked attachment, and deletes it with the last one. One that was
+  /// taken over stays until [#acknowledgeTakeover].
   void forget(Attachment revoked, Set<ClientProcess> processes);
 
   /// Deletes the redo logs of a closed disk that was taken over, and records that this is done.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
+import io.varve.ffi.PageCache;
 import io.varve.ffi.Advice;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Errno;
@@ -127,6 +128,7 @@ public final class FileStorage implements Storage {
       if (marker) {
         locks.mark();
       }
+      PageCache.revalidate(fd, stat);
       storage = new FileStorage(path, fd, access, FileTarget.of(fd, stat, access), locks);
       return storage;
     } catch (SystemCallException e) {

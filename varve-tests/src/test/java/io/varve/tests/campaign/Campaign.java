@@ -132,6 +132,9 @@ final class Campaign {
     int victim = workload.writer().host;
     int other = pick(Hosts.except(victim));
     hosts.history.note("FAULT %s: h%d, with h%d".formatted(fault, victim, other));
+    // Leaves pages in that host's cache which the owner's next writes make stale.
+    hosts.bed.run(other, "sh", "-c", "cat /mnt/pool/main/layers/* >/dev/null");
+    workload.awaitProgress();
     switch (fault) {
       case MIGRATION -> workload.migrate(other, pick(Hosts.ALL));
       case BROKEN_LINK -> breakLink(victim, other);

@@ -45,7 +45,7 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
         hosts.history.events(History.Read.class).size());
     assertThat(HistoryChecker.check(hosts.history)).isEmpty();
     hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
-    hosts.shell(3, "for f in /mnt/pool/main/layers/*; do qemu-img check -q $f || exit; done").ok();
+    hosts.shell(3, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done").ok();
   }
 
   /// Records the operators' snapshots and clones, and returns the file of every disk and snapshot.
@@ -80,7 +80,7 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
   /// QEMU is the referee.
   private List<Long> read(String file) throws IOException {
     Path raw = hosts.folder.resolve("final.raw");
-    hosts.bed.run(3, "qemu-img", "convert", "-f", "qcow2", file, raw.toString()).ok();
+    hosts.bed.run(3, "qemu-img", "convert", "-T", "none", "-f", "qcow2", file, raw.toString()).ok();
     return Blocks.consume(raw);
   }
 }

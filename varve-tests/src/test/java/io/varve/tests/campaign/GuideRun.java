@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import io.varve.testkit.ThreeHosts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.GuestNumbers;
@@ -62,6 +63,10 @@ final class GuideRun {
         case GuidePage.Command command -> type(command);
         case GuidePage.GuestAction action -> act(action.action(), action.vm());
       }
+    }
+    if (hosts.store != ThreeHosts.Store.CEPH) {
+      // The page shows the output on CephFS.
+      return;
     }
     if (WRITE) {
       page.rewrite(outputs);
@@ -236,7 +241,7 @@ final class GuideRun {
     hosts.shell(host, "virsh destroy " + VM).ok();
     hosts
         .patiently(
-            () -> hosts.shell(host, "qemu-img convert $(varve disk path " + VM + ") guest.raw"))
+            () -> hosts.shell(host, "qemu-img convert -T none $(varve disk path " + VM + ") guest.raw"))
         .ok();
     assertThat(GuestNumbers.of(hosts.folder.resolve("guest.raw")).last())
         .isGreaterThanOrEqualTo(last);

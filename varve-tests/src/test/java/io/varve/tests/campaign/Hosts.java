@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import java.util.regex.Pattern;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -26,6 +27,9 @@ final class Hosts implements Closeable {
   static final Duration PATIENCE = Duration.ofMinutes(8);
 
   private static final Duration POLL = Duration.ofMillis(250);
+
+  private static final Pattern TRANSIENT =
+      Pattern.compile("quorum|unreachable|does not (respond|answer)|is (alive|down)|[Tt]ry again|being taken over");
 
   final ThreeHosts bed;
   final ThreeHosts.Store store;
@@ -110,11 +114,7 @@ final class Hosts implements Closeable {
         () -> {
           ToolRun run = request.send();
           runs.add(run);
-          return run.exit() == 0
-              || !run.out()
-                  .matches(
-                      "(?s).*(quorum|majority|unreachable|does not respond|is alive|is down|[Tt]ry"
-                          + " again|already being taken over).*");
+          return run.exit() == 0 || run.out().contains("takeover-incomplete") || !TRANSIENT.matcher(run.out()).find();
         });
     return runs.getLast();
   }

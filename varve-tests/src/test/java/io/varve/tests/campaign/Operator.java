@@ -19,7 +19,7 @@ final class Operator {
   private static final int KEPT = 3;
 
   /// One request in so many is a command, which may run the operation in its own process.
-  private static final int COMMANDS = 6;
+  private static final int COMMANDS = 12;
 
   /// A snapshot or clone, which has the content that `disk` had between `start` and `end`.
   record Image(String name, String disk, long start, long end) {

@@ -175,7 +175,7 @@ public final class AttachmentStore {
           .ifPresent(now -> {
             Set<ClientProcess> left = new HashSet<>(now.clients());
             left.removeAll(processes);
-            if (left.isEmpty()) {
+            if (left.isEmpty() && now.content() != Attachment.Content.TAKEN_OVER) {
               table.delete(now.epoch());
             } else {
               table.put(now.withClients(left, false));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.ffi.PageCache;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Fd;
@@ -127,6 +128,7 @@ final class LogFile implements Closeable {
     }
     ByteBuffer bytes = ByteBuffer.allocate((int) (to - from));
     try {
+      PageCache.revalidate(fd, Objects.requireNonNull(stat));
       fd.pread(from, bytes);
     } catch (SystemCallException e) {
       throw failure(path, "read", e);

@@ -213,7 +213,7 @@ public final class Engine
 
   @Override
   public Takeovers takeovers() {
-    return new TakeoversImpl(parts, vms());
+    return new TakeoversImpl(parts);
   }
 
   @Override

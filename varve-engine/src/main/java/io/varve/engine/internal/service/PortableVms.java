@@ -51,14 +51,12 @@ final class PortableVms {
   private final Context context;
   private final VmRegistry registry;
   private final OwnerRows owners;
-  private final Vms vms;
 
-  PortableVms(EngineComponents parts, OwnerRows owners, Vms vms) {
+  PortableVms(EngineComponents parts, OwnerRows owners) {
     this.parts = parts;
     this.context = parts.context();
     this.registry = parts.runners().registry();
     this.owners = owners;
-    this.vms = vms;
   }
 
   Optional<PortableVm> describe(String name) throws IOException {
@@ -192,10 +190,8 @@ final class PortableVms {
     }
   }
 
-  void register(PortableVm vm) throws IOException {
-    if (registry.find(vm.name()).isEmpty()) {
-      vms.add(vm.name(), vm.address());
-    }
+  void register(PortableVm vm) {
+    new GuestsImpl(parts).connect(vm.name(), vm.address());
     disks(vm)
         .forEach(disk -> owners.recordStopped(disk.site().row().id(), disk.disk().id(), vm.name()));
   }

@@ -48,11 +48,11 @@ final class TakeoversImpl implements Takeovers {
   private final OwnerRows owners;
   private final PortableVms vms;
 
-  TakeoversImpl(EngineComponents parts, Vms registration) {
+  TakeoversImpl(EngineComponents parts) {
     this.parts = parts;
     this.context = parts.context();
     this.owners = new OwnerRows(context, parts.runners().writers().rows());
-    this.vms = new PortableVms(parts, owners, registration);
+    this.vms = new PortableVms(parts, owners);
   }
 
   private interface Action {
