@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import io.varve.engine.serve.Attachment;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +9,7 @@ import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;

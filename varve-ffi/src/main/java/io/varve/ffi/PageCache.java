@@ -19,7 +19,8 @@ public final class PageCache {
   /// Drops the cached pages of a regular file on FUSE. Call it after taking a lock.
   public static void revalidate(Fd fd, FileStat stat) throws IOException {
     if (stat.isRegularFile()
-        && (FUSE_DEVICES.contains(stat.device()) || fd.fileSystem().type() == FileSystemStat.FUSE)) {
+        && (FUSE_DEVICES.contains(stat.device())
+            || fd.fileSystem().type() == FileSystemStat.FUSE)) {
       FUSE_DEVICES.add(stat.device());
       fd.advise(Advice.DONT_NEED, 0, 0);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
-import io.varve.ffi.PageCache;
 import io.varve.ffi.Advice;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Errno;
@@ -9,6 +8,7 @@ import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.OpenFlag;
+import io.varve.ffi.PageCache;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;

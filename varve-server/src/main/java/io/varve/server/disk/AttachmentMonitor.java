@@ -149,7 +149,9 @@ final class AttachmentMonitor {
     for (OpenDisk disk : disks) {
       Attachment row = disk.attachment();
       if (row != null && !live.contains(row.epoch()) && !disk.restoreRow()) {
-        log.accept("%s was detached by force or taken over: disconnecting its clients".formatted(disk.name()));
+        log.accept(
+            "%s was detached by force or taken over: disconnecting its clients"
+                .formatted(disk.name()));
         table.closeRevoked(disk);
         onEvicted.run();
       }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.takeover;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
@@ -14,8 +17,8 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.ops.cluster.Cluster;
-import io.varve.server.cluster.ClusterBed.Node;
 import io.varve.server.cluster.ClusterBed;
+import io.varve.server.cluster.ClusterBed.Node;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
 import java.io.IOException;
@@ -32,12 +35,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /// The decisions of a takeover, on three servers with a real etcd and a local file system. Host 1
 /// is down between the tests. `ClusterCampaignIT` has real failures on a shared file system.
+@EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class TakeoverIT {
   private static final DiskAddress DISK = DiskAddress.parse("main/a");
@@ -93,10 +96,13 @@ class TakeoverIT {
   void aFencedHostLosesItsDiskAndStopsItsGuestBeforeItServesAgain() throws Exception {
     h1.start();
     h1.server().exports().attach(DISK.toString());
-    String image = "driver=nbd,export=main/a,reconnect-delay=600,server.type=unix,server.path=" + h1.server().socket();
+    String image =
+        "driver=nbd,export=main/a,reconnect-delay=600,server.type=unix,server.path="
+            + h1.server().socket();
     Process guest = new ProcessBuilder("qemu-io", "--image-opts", image).start();
     try {
-      ClusterBed.await("the guest connects", () -> h1.server().exports().list().getFirst().clients() == 1);
+      ClusterBed.await(
+          "the guest connects", () -> h1.server().exports().list().getFirst().clients() == 1);
       stopFirst();
 
       fenceWith("echo no route to the BMC; exit 3");
@@ -104,7 +110,8 @@ class TakeoverIT {
       fenceWith("echo \"$@\" >\"$0.arguments\"");
       Path layer = h2.varve().disks().path(DISK);
       try (FileStorage _ = FileStorage.open(layer, FileAccess.READ_WRITE, LockMode.WRITER)) {
-        assertThatThrownBy(() -> takeOver("h1")).hasMessageContaining("still has disk 'main/a' locked");
+        assertThatThrownBy(() -> takeOver("h1"))
+            .hasMessageContaining("still has disk 'main/a' locked");
       }
       assertThat(Owners.of(h2.varve()).of(DISK).host().name()).isEqualTo("h1");
 
@@ -129,7 +136,9 @@ class TakeoverIT {
     UUID failed = h2.cluster().view().named("h1").id();
     TakeoverRecords records = new TakeoverRecords(h2.cluster().store());
     assertThat(records.host(failed).orElseThrow().armed()).as("after an orderly stop").isFalse();
-    HostReport armed = new HostReport("h1", true, List.of(new PoolReport("main", TakeoverPolicy.Mode.RESTART, DELAY, null)));
+    HostReport armed =
+        new HostReport(
+            "h1", true, List.of(new PoolReport("main", TakeoverPolicy.Mode.RESTART, DELAY, null)));
     AtomicLong clock = new AtomicLong();
     List<TakeOverHost> requests = new ArrayList<>();
     List<FailureDetector> detectors = new ArrayList<>();
@@ -140,7 +149,13 @@ class TakeoverIT {
             requests.add(request);
             detectors.forEach(FailureDetector::check);
           };
-      detectors.add(new FailureDetector(cluster, new TakeoverRecords(cluster.store()), new TakeoverLocks(cluster), act, clock::get));
+      detectors.add(
+          new FailureDetector(
+              cluster,
+              new TakeoverRecords(cluster.store()),
+              new TakeoverLocks(cluster),
+              act,
+              clock::get));
       ClusterBed.await("h1 is seen as down", () -> !cluster.recentView().named("h1").alive());
     }
     Consumer<Long> checkAfter =

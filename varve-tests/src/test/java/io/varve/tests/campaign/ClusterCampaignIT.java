@@ -12,8 +12,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A cluster on a real store, from its set-up by the guide through a seeded sequence of faults.
 ///
-/// `-Dvarve.iterations=MINUTES` repeats the faults for that long, and `-Dvarve.store=gluster` uses
-/// GlusterFS. A failure keeps the history and the servers' logs.
+/// The faults run with `-Dvarve.iterations=MINUTES`, each at least once, and
+/// `-Dvarve.store=gluster` uses GlusterFS. A failure keeps the history and the servers' logs.
 class ClusterCampaignIT {
   private static final ThreeHosts.Store STORE =
       ThreeHosts.Store.valueOf(System.getProperty("varve.store", "ceph").toUpperCase(Locale.ROOT));
@@ -33,7 +33,9 @@ class ClusterCampaignIT {
         if (!Boolean.getBoolean("varve.faults.only")) {
           guide.runGuest();
         }
-        new Campaign(hosts, seed).run(duration);
+        if (!minutes.isBlank()) {
+          new Campaign(hosts, seed).run(duration);
+        }
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError(
             "%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);

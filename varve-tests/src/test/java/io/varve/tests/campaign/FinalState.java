@@ -45,7 +45,9 @@ record FinalState(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
         hosts.history.events(History.Read.class).size());
     assertThat(HistoryChecker.check(hosts.history)).isEmpty();
     hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
-    hosts.shell(3, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done").ok();
+    hosts
+        .shell(3, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
+        .ok();
   }
 
   /// Records the operators' snapshots and clones, and returns the file of every disk and snapshot.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
-import io.varve.testkit.ThreeHosts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
+import io.varve.testkit.ThreeHosts;
 import io.varve.tests.Checkout;
 import io.varve.tests.cli.GuidePage;
 import java.io.IOException;
@@ -240,8 +240,8 @@ final class GuideRun {
     long last = lastNumber(host, "wrote");
     hosts.shell(host, "virsh destroy " + VM).ok();
     hosts
-        .patiently(
-            () -> hosts.shell(host, "qemu-img convert -T none $(varve disk path " + VM + ") guest.raw"))
+        .patiently(() ->
+            hosts.shell(host, "qemu-img convert -T none $(varve disk path " + VM + ") guest.raw"))
         .ok();
     assertThat(GuestNumbers.of(hosts.folder.resolve("guest.raw")).last())
         .isGreaterThanOrEqualTo(last);

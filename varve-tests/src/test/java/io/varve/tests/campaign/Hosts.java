@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
-import java.util.regex.Pattern;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -13,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -29,7 +29,9 @@ final class Hosts implements Closeable {
   private static final Duration POLL = Duration.ofMillis(250);
 
   private static final Pattern TRANSIENT =
-      Pattern.compile("quorum|unreachable|does not (respond|answer)|is (alive|down)|[Tt]ry again|being taken over");
+      Pattern.compile(
+          "quorum|unreachable|does not (respond|answer)|is (alive|down)|[Tt]ry again|being taken"
+              + " over");
 
   final ThreeHosts bed;
   final ThreeHosts.Store store;
@@ -51,9 +53,7 @@ final class Hosts implements Closeable {
     String script = "exec 2>&1; varve() { COLUMNS=100 \"$0\" \"$@\"; }; cd \"$1\"; " + command;
     history.note("h%d$ %s".formatted(host, command));
     ToolRun run =
-        ToolRun.of(
-            bed.command(host, "bash", "-c", script, VARVE, folder.toString()),
-            PATIENCE);
+        ToolRun.of(bed.command(host, "bash", "-c", script, VARVE, folder.toString()), PATIENCE);
     history.note("h%d: exit %d: %s%n%s".formatted(host, run.exit(), command, run.out().strip()));
     return run;
   }
@@ -114,14 +114,15 @@ final class Hosts implements Closeable {
         () -> {
           ToolRun run = request.send();
           runs.add(run);
-          return run.exit() == 0 || run.out().contains("takeover-incomplete") || !TRANSIENT.matcher(run.out()).find();
+          return run.exit() == 0
+              || run.out().contains("takeover-incomplete")
+              || !TRANSIENT.matcher(run.out()).find();
         });
     return runs.getLast();
   }
 
   void startServer(int host) throws IOException {
-    bed.spawn(
-        host, SERVER, VARVE, "serve", "--listen", "/run/varve");
+    bed.spawn(host, SERVER, VARVE, "serve", "--listen", "/run/varve");
   }
 
   void awaitServer(int host) throws IOException {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
-import io.varve.ffi.PageCache;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.OpenFlag;
+import io.varve.ffi.PageCache;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.storage.FileErrors;
 import io.varve.image.storage.FileKey;

@@ -7,7 +7,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Vms;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.OwnerRows;

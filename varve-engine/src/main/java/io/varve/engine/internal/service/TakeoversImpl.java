@@ -4,7 +4,6 @@ package io.varve.engine.internal.service;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Vms;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.DiskSeizure;
 import io.varve.engine.internal.attach.OwnerRows;
