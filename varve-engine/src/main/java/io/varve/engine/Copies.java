@@ -20,6 +20,13 @@ public interface Copies {
   /// @throws DamagedException if the peer does not speak the copy protocol
   Connection connect(InputStream in, OutputStream out);
 
+  /// Connects to a pool of this home. That is faster than through streams.
+  ///
+  /// @param disk the only disk that may be received, or null for any
+  default Connection connect(String pool, @Nullable String disk) {
+    throw Unsupported.by(this, "replicate to a local pool");
+  }
+
   /// Begins a run. The disks of a VM that are among `disks` are replicated from one atomic
   /// snapshot, also if they go to different destinations.
   ///

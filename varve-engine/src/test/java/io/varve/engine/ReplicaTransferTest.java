@@ -9,8 +9,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.EngineViews;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -20,7 +22,9 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -134,6 +138,28 @@ class ReplicaTransferTest {
         .extracting(SnapshotView::name)
         .containsExactly("one");
     assertComplete();
+  }
+
+  @Test
+  void aLocalTransferResumesAfterItWasCancelled() {
+    here.varve.pools().create(PoolSpec.virtual("q", root.resolve("q")));
+    ProgressListener cancelling =
+        (phase, done, _) -> {
+          if (phase.equals("send") && done >= MIB) {
+            throw new CancellationException();
+          }
+        };
+    Varve view = EngineViews.of(here.varve).view(cancelling, Set.of());
+    try (Copies.Connection connection = view.copies().connect("q", null)) {
+      assertThatThrownBy(() -> connection.send(at("p/a"), "a", "q", false))
+          .isInstanceOf(CancelledException.class);
+    }
+
+    try (Copies.Connection connection = here.varve.copies().connect("q", null)) {
+      CopyOutcome rest = connection.send(at("p/a"), "a", "q", false);
+      assertThat(List.of(rest.resumedBytes(), rest.sentBytes())).containsOnly((long) MIB);
+    }
+    assertThat(Arrays.mismatch(here.readAll("q/a"), here.readAll("p/a"))).isEqualTo(-1);
   }
 
   @Test

@@ -42,7 +42,7 @@ final class ReplicationRound {
             record(disk, place, why);
           }
         };
-    PeerLink.Connected<Copies.Connection> link;
+    PeerLink.Connected link;
     try {
       link = PeerLink.toReceiver(context, place, batch);
     } catch (VarveException e) {

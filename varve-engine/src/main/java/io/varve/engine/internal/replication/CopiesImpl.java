@@ -51,8 +51,15 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public Connection connect(InputStream in, OutputStream out) {
-    return Problems.guard(
-        () -> Sender.open(parts, services, schedules, new WireProtocol(in, out, "the receiver")));
+    return Problems.guard(() ->
+        Sender.open(parts, services, schedules, new WireProtocol(in, out, "the receiver"), null));
+  }
+
+  @Override
+  public Connection connect(String pool, @Nullable String disk) {
+    return Problems.guard(() ->
+        LocalReceiver.connect(
+            new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, null), schedules));
   }
 
   @Override
@@ -75,7 +82,7 @@ public final class CopiesImpl implements Copies, Replicas {
     Problems.guard(() -> {
       ReplicaPool target =
           new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, checked(sender));
-      new Receiver(target, new WireProtocol(in, out, "the sender")).run();
+      new Receiver(target, new WireProtocol(in, out, "the sender"), null).run();
       return true;
     });
   }

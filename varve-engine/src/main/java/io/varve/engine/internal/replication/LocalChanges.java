@@ -67,7 +67,8 @@ final class LocalChanges implements SnapshotChanges {
   @Override
   public void transfer(long from, DiffReader.Receiver sink) throws IOException {
     Chain chain = source.sides().to();
-    ByteBuffer buffer = ByteBuffer.allocate(RangeFrames.CHUNK);
+    ByteBuffer buffer =
+        ByteBuffer.allocateDirect((int) Math.min(RangeFrames.CHUNK, summary.dataBytes()));
     long[] done = {0};
     DiffOp.ranges(
         source.sides(),

@@ -33,6 +33,7 @@ final class RangeFrames implements DiffReader.Receiver {
   private final WireProtocol wire;
   private final ByteBuffer header = ByteBuffer.allocate(HEADER);
   private final CRC32C crc = new CRC32C();
+  private byte[] copy = EMPTY;
   private long frames;
   private long dataBytes;
 
@@ -40,7 +41,7 @@ final class RangeFrames implements DiffReader.Receiver {
     this.wire = wire;
   }
 
-  /// Produces ranges, ascending. Its buffers must be backed by arrays.
+  /// Produces ranges, ascending.
   @FunctionalInterface
   interface Source {
     void writeTo(DiffReader.Receiver sink) throws IOException;
@@ -74,7 +75,13 @@ final class RangeFrames implements DiffReader.Receiver {
   @Override
   public void data(long start, ByteBuffer bytes) throws IOException {
     int length = bytes.remaining();
-    write(DATA, start, length, bytes.array(), bytes.arrayOffset() + bytes.position(), length);
+    if (bytes.hasArray()) {
+      write(DATA, start, length, bytes.array(), bytes.arrayOffset() + bytes.position(), length);
+    } else {
+      copy = length > copy.length ? new byte[length] : copy;
+      bytes.get(copy, 0, length);
+      write(DATA, start, length, copy, 0, length);
+    }
     dataBytes += length;
   }
 
@@ -166,7 +173,7 @@ final class RangeFrames implements DiffReader.Receiver {
               throw damaged("it has a gap at " + next[0]);
             }
             next[0] += bytes.remaining();
-            out.write(bytes.array(), 0, bytes.remaining());
+            out.write(bytes.array(), bytes.arrayOffset() + bytes.position(), bytes.remaining());
           }
 
           @Override

@@ -18,6 +18,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.SnapshotChanges;
 import java.io.EOFException;
 import java.io.IOException;
 import java.time.Instant;
@@ -38,8 +39,11 @@ final class Receiver {
   private final PoolSite site;
   private final SnapshotIntake intake;
   private final WireProtocol wire;
+  private final @Nullable Handoff handoff;
 
-  Receiver(ReplicaPool pool, WireProtocol wire) {
+  /// @param handoff null unless the sender runs in this process
+  Receiver(ReplicaPool pool, WireProtocol wire, @Nullable Handoff handoff) {
+    this.handoff = handoff;
     this.pool = pool;
     this.parts = pool.parts();
     this.context = parts.context();
@@ -155,7 +159,7 @@ final class Receiver {
 
   /// `put NAME SOURCE ID BASE CLONED SNAPSHOT CREATED AUTOMATIC DESCRIPTION TAKEN`
   private void put(Words line) throws IOException {
-    RemoteChanges changes = new RemoteChanges(wire, wire.words());
+    SnapshotChanges changes = handoff == null ? new RemoteChanges(wire, wire.words()) : handoff;
     SourceId source = source(line, 2);
     UUID id = line.id(3);
     UUID base = line.idOrNull(4);

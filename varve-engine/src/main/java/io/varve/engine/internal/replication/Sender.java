@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -35,13 +36,16 @@ final class Sender implements Copies.Connection {
   private final Schedules schedules;
   private final WireProtocol wire;
   private final List<String> features;
+  private final @Nullable LocalReceiver local;
 
   private Sender(
       EngineComponents parts,
       EngineServices services,
       Schedules schedules,
       WireProtocol wire,
-      List<String> features) {
+      List<String> features,
+      @Nullable LocalReceiver local) {
+    this.local = local;
     this.parts = parts;
     this.services = services;
     this.schedules = schedules;
@@ -49,8 +53,13 @@ final class Sender implements Copies.Connection {
     this.features = features;
   }
 
+  /// @param local the receiver, if it runs in this process
   static Sender open(
-      EngineComponents parts, EngineServices services, Schedules schedules, WireProtocol wire)
+      EngineComponents parts,
+      EngineServices services,
+      Schedules schedules,
+      WireProtocol wire,
+      @Nullable LocalReceiver local)
       throws IOException {
     Words hello = wire.words();
     if (hello.keyword().equals(ReadServer.HELLO)) {
@@ -60,7 +69,7 @@ final class Sender implements Copies.Connection {
           "Select the key whose command is 'varve disk receive', with VARVE_SSH or ~/.ssh/config.");
     }
     WireProtocol.requireVersion(hello.expect(WireProtocol.HELLO));
-    return new Sender(parts, services, schedules, wire, hello.all());
+    return new Sender(parts, services, schedules, wire, hello.all(), local);
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
@@ -254,6 +263,9 @@ final class Sender implements Copies.Connection {
           step.automatic,
           step.description,
           step.taken.toEpochMilli());
+      if (local != null) {
+        return handOver(local.handoff(), changes);
+      }
       RemoteChanges.offer(wire, changes.summary());
       Words line = wire.answer();
       long sent = 0;
@@ -265,9 +277,21 @@ final class Sender implements Copies.Connection {
     }
   }
 
+  private Sent handOver(Handoff handoff, SnapshotChanges changes) throws IOException {
+    handoff.offer(changes);
+    wire.flush();
+    try {
+      String stored = wire.answer().expect("done").text(1);
+      return new Sent(
+          stored, handoff.dataBytes(), changes.summary().dataBytes() - handoff.dataBytes());
+    } catch (RefusedException e) {
+      throw Objects.requireNonNullElse(handoff.failure(), e);
+    }
+  }
+
   @Override
   public void close() {
-    try {
+    try (local) {
       wire.request("bye");
     } catch (IOException _) {
       // Every request has had its answer, so nothing depends on this one.
