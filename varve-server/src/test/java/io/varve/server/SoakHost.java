@@ -139,7 +139,7 @@ final class SoakHost implements Closeable {
     run("xfs_io", "-x", "-c", "shutdown", xfs.root().toString());
     closeHomes();
     xfs.close();
-    run("mount", "-o", "loop", folder.resolve("xfs.img").toString(), xfs.root().toString());
+    remount();
     deleteLogs();
     try (var layers = Files.newDirectoryStream(pool.resolve("layers"), "*.qcow2")) {
       for (Path layer : layers) {
@@ -147,6 +147,14 @@ final class SoakHost implements Closeable {
       }
     }
     openHomes();
+  }
+
+  /// Uses a new loop device. A mount namespace that another test has created in the meantime keeps
+  /// the failed file system on the old one alive.
+  private void remount() throws IOException {
+    String script =
+        "d=$(losetup -f --show \"$0\") && trap 'losetup -d $d' EXIT && mount -o nouuid $d \"$1\"";
+    run("sh", "-c", script, folder.resolve("xfs.img").toString(), xfs.root().toString());
   }
 
   private void closeHomes() throws IOException {
