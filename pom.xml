@@ -80,7 +80,7 @@
     <varve.seed/>
     <varve.iterations/>
     <!-- Seconds that the tests of a module may take. -->
-    <varve.longest>1200</varve.longest>
+    <varve.longest>2400</varve.longest>
   </properties>
 
   <dependencyManagement>

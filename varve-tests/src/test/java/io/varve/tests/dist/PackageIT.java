@@ -39,6 +39,14 @@ class PackageIT {
     assumeTrue(Files.exists(root.resolve(".git")), root + " is no repository");
 
     run("git clone -q --depth 1 'file://" + root + "' clone", true);
+    if (Files.exists(root.resolve("console/target/built"))) {
+      // Saves installing the console's dependencies and building it a second time.
+      run(
+          "mkdir clone/console/target && cp -R '%s/console/target/page' clone/console/target/"
+                  .formatted(root)
+              + " && touch clone/console/target/built",
+          true);
+    }
     run("clone/dev/package --fast --out packages --program '" + program + "'", true);
     run("rm -rf clone", true);
 
