@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { IconCheck } from "@tabler/icons-react";
+import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { CreatePoolDialog } from "../settings/poolDialogs";
 import { ActionButton } from "../ui/dialogs";
 import { Card, Tag } from "../ui/page";
@@ -29,31 +31,32 @@ export function FirstSteps({ hasPool }: { hasPool: boolean }) {
         <li>
           <Tag tone="good">2</Tag>
           <div className="grow">
-            <div className="name">Bring in a disk</div>
+            <div className="name">Bring in a VM</div>
+            <div className="muted">A libvirt VM moves in with all its disks, while it runs.</div>
+          </div>
+          <ActionButton
+            needs="admin"
+            blocked={blocked}
+            variant={hasPool ? "filled" : "default"}
+            dialog={<AdoptVmDialog />}
+          >
+            Adopt VM
+          </ActionButton>
+        </li>
+        <li>
+          <Tag>or</Tag>
+          <div className="grow">
+            <div className="name">Start with a disk</div>
             <div className="muted">
-              Adopt the qcow2 image of a stopped VM, or create an empty disk.
+              Adopt the qcow2 image of a stopped VM, or create an empty disk. Then add its VM.
             </div>
           </div>
           <ActionButton blocked={blocked} dialog={<CreateDiskDialog />}>
             Create disk
           </ActionButton>
-          <ActionButton
-            needs="admin"
-            blocked={blocked}
-            variant={hasPool ? "filled" : "default"}
-            dialog={<AdoptDiskDialog />}
-          >
+          <ActionButton needs="admin" blocked={blocked} dialog={<AdoptDiskDialog />}>
             Adopt image
           </ActionButton>
-        </li>
-        <li>
-          <Tag tone="good">3</Tag>
-          <div className="grow">
-            <div className="name">Add the VM</div>
-            <div className="muted">
-              Varve can then snapshot all its disks atomically while it runs.
-            </div>
-          </div>
           <ActionButton needs="admin" blocked={blocked} dialog={<AddVmDialog />}>
             Add VM
           </ActionButton>

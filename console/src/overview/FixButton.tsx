@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button } from "@mantine/core";
 import { Link } from "wouter";
 import { JobButton } from "../activity/JobButton";
 import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
+import { ScrubDialog } from "../protection/Checksums";
 import { ExamineDialog } from "../settings/poolDialogs";
 import { ReplicateDialog } from "../settings/Replication";
 import { runUpkeep } from "../settings/Schedules";
@@ -30,6 +32,12 @@ export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: st
       return (
         <ActionButton needs="admin" dialog={<ExamineDialog pool={pool} />}>
           Examine
+        </ActionButton>
+      );
+    case "scrub":
+      return (
+        <ActionButton needs="admin" dialog={<ScrubDialog pool={pool} damaged />}>
+          Repair
         </ActionButton>
       );
     case "sendDisks":

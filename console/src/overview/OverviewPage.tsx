@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../api/client";
 import { overviewQuery } from "../api/queries";
 import { count } from "../format/units";
+import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { ActionButton } from "../ui/dialogs";
 import { PageTitle } from "../ui/page";
 import { Loaded, Warnings } from "../ui/states";
@@ -37,13 +39,16 @@ export function OverviewPage() {
             <ActionButton size="sm" dialog={<CreateDiskDialog />}>
               Create disk
             </ActionButton>
+            <ActionButton size="sm" needs="admin" dialog={<AddVmDialog />}>
+              Add VM
+            </ActionButton>
             <ActionButton
               size="sm"
               needs="admin"
               leftSection={<IconPlus size={16} />}
-              dialog={<AddVmDialog />}
+              dialog={<AdoptVmDialog />}
             >
-              Add VM
+              Adopt VM
             </ActionButton>
           </>
         )}

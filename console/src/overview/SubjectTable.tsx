@@ -74,7 +74,10 @@ function SubjectRow({ row }: { row: Row }) {
           </div>
         </Group>
       </Table.Td>
-      <Table.Td className="wide-only">{state}</Table.Td>
+      <Table.Td className="wide-only">
+        {state}
+        {row.host && <div className="muted small">on {row.host}</div>}
+      </Table.Td>
       <Table.Td>
         {snapshot ? (
           <>
@@ -112,7 +115,7 @@ export function SubjectTable({ rows }: { rows: Row[] }) {
   const column = COLUMNS.find((each) => each.id === sort.replace("-", ""));
   const needle = search.trim().toLowerCase();
   const found = rows.filter((row) =>
-    [row.name, row.status, ...row.disks].join(" ").toLowerCase().includes(needle),
+    [row.name, row.status, row.host, ...row.disks].join(" ").toLowerCase().includes(needle),
   );
   if (column) found.sort((a, b) => compare(column.key(a), column.key(b)) * (descending ? -1 : 1));
   const pages = Math.ceil(found.length / PAGE);

@@ -1,24 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
+import { Checkbox, TextInput } from "@mantine/core";
 import { api, result } from "../api/client";
-import { poolsQuery } from "../api/queries";
 import { command } from "../format/command";
+import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/dialogs";
 import { useFlag, useText } from "../ui/state";
-
-/** The chosen pool, by default the one with the most disks, and the field that chooses it. */
-function usePoolChoice() {
-  const names = (useQuery(poolsQuery).data ?? [])
-    .toSorted((a, b) => b.disks - a.disks)
-    .map((pool) => pool.name);
-  const [chosen, input] = useText();
-  const pool = chosen || names[0] || "";
-  return [
-    pool,
-    <NativeSelect key="pool" label="Pool" data={names} {...input} value={pool} />,
-  ] as const;
-}
 
 export function CreateDiskDialog() {
   const [pool, poolField] = usePoolChoice();

@@ -28,13 +28,13 @@ function PoolRow({ pool }: { pool: Schemas["Pool"] }) {
         <div className="muted small">
           {pool.problem ? message(pool.problem) : facts.filter(Boolean).join(" · ")}
         </div>
-        {Object.entries(pool.verbs).map(([submitLabel, capability]) => {
+        {Object.entries(pool.verbs).map(([operation, capability]) => {
           // A pool has one kind of snapshot, so the lack of compute snapshots is no limitation.
-          const reason = submitLabel !== "compute-snapshot" && forbidden(capability);
+          const reason = operation !== "compute-snapshot" && forbidden(capability);
           return (
             reason && (
-              <div key={submitLabel} className="muted small">
-                <b>No {sentence(submitLabel).toLowerCase()}s.</b> {message(reason)}
+              <div key={operation} className="muted small">
+                <b>No {sentence(operation).toLowerCase()}s.</b> {message(reason)}
               </div>
             )
           );

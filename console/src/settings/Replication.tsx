@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
@@ -8,6 +9,7 @@ import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
 import { count, size } from "../format/units";
 import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
 import { Empty, Loaded, message, Note, Warnings } from "../ui/states";
@@ -17,9 +19,10 @@ export function ReplicateDialog(props: { what?: string; to?: string }) {
   const [what, setWhat] = useState(props.what ?? "");
   const [to, toInput] = useText(props.to);
   const [follow, followInput] = useFlag(!props.to);
+  const [memory, memoryInput] = useFlag();
   async function run() {
     const { copies, failed, warnings } = await result(
-      api.POST("/copies", { body: { what, to, follow } }),
+      api.POST("/copies", { body: { what, to, follow, memory: memory || undefined } }),
     );
     const sent = size(copies.reduce((sum, each) => sum + each.sentBytes, 0));
     return {
@@ -35,7 +38,13 @@ export function ReplicateDialog(props: { what?: string; to?: string }) {
     <ActionDialog
       title={props.what ? `Replicate ${nameOf(props.what)}` : "Replicate"}
       submitLabel="Replicate"
-      command={command("disk send", what || "WHAT", to || "POOL", follow && "--follow")}
+      command={command(
+        "disk send",
+        what || "WHAT",
+        to || "POOL",
+        follow && "--follow",
+        memory && "--memory",
+      )}
       run={run}
     >
       {!props.what && <SubjectChoice value={what} onChange={setWhat} />}
@@ -47,6 +56,7 @@ export function ReplicateDialog(props: { what?: string; to?: string }) {
         {...toInput}
       />
       <Checkbox label="Update the replica on every upkeep" {...followInput} />
+      {what.startsWith("vm:") && <Checkbox label="Include saved memory" {...memoryInput} />}
     </ActionDialog>
   );
 }
@@ -71,6 +81,23 @@ function StopDialog({ replica: { disk, to, base } }: { replica: Schemas["Replica
       </Note>
     </ActionDialog>
   );
+}
+
+async function compare({ disk, to }: Schemas["Replica"]) {
+  const {
+    comparisons,
+    ok,
+    warnings = [],
+  } = await result(api.POST("/copies/verify", { body: { what: `disk:${disk}`, to } }));
+  const differences = comparisons
+    .filter((each) => !each.equal)
+    .map((each) => each.problem ?? `${each.disk}@${each.snapshot} differs from its replica.`);
+  return {
+    text: ok
+      ? `The replica in ${to} equals ${disk}@${comparisons[0]?.snapshot}.`
+      : `The replica in ${to} could not be confirmed.`,
+    warnings: [...differences, ...warnings],
+  };
 }
 
 function ReplicaRow({ replica }: { replica: Schemas["Replica"] }) {
@@ -99,11 +126,17 @@ function ReplicaRow({ replica }: { replica: Schemas["Replica"] }) {
           )}{" "}
           · {follows ? "updated on every upkeep" : "updated only on request"}
           {omitted.length > 0 &&
-            ` · ${count(omitted.length, "snapshot")} on other branches left out`}
+            ` · ${count(omitted.length, "snapshot")} on other branches not sent yet`}
         </div>
         {problem && <Note tone="bad">{message(problem)}</Note>}
       </div>
       <ActionButton dialog={<ReplicateDialog what={`disk:${disk}`} to={to} />}>Update</ActionButton>
+      <ActionButton
+        command={command("copy verify", `disk:${disk}`, to)}
+        onClick={() => perform(() => compare(replica))}
+      >
+        Compare
+      </ActionButton>
       <ActionButton dialog={<StopDialog replica={replica} />}>Stop</ActionButton>
     </li>
   );

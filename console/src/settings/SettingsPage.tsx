@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Links, PageTitle } from "../ui/page";
+import { Hooks } from "./Hooks";
 import { Pools } from "./Pools";
 import { Replication } from "./Replication";
 import { Schedules } from "./Schedules";
@@ -10,6 +12,7 @@ const TABS = [
   POOLS,
   { id: "schedules", label: "Schedules", Content: Schedules },
   { id: "replication", label: "Replication", Content: Replication },
+  { id: "hooks", label: "Hooks", Content: Hooks },
   { id: "tokens", label: "Tokens", Content: Tokens },
 ];
 

@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Radio, Stack, TextInput } from "@mantine/core";
+
+import { Checkbox, Radio, Stack, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
+import { clusterQuery } from "../cluster/queries";
 import { command, option } from "../format/command";
 import { count, span } from "../format/units";
 import { ActionDialog } from "../ui/dialogs";
-import { useText } from "../ui/state";
+import { useFlag, useText } from "../ui/state";
 import { Loaded, message, Note } from "../ui/states";
 
 export function CreatePoolDialog() {
   const [name, nameInput] = useText("main");
   const [folder, folderInput] = useText();
   const [kind, setKind] = useState<Schemas["PoolKind"]>("virtual");
+  const shareable = Boolean(useQuery(clusterQuery).data?.id) && kind === "virtual";
+  const [wanted, sharedInput] = useFlag();
+  const shared = shareable && wanted;
   async function run() {
-    const { warnings } = await result(api.POST("/pools", { body: { name, folder, kind } }));
+    const { warnings } = await result(api.POST("/pools", { body: { name, folder, kind, shared } }));
     return { text: `Created the pool ${name}.`, warnings };
   }
   return (
@@ -27,6 +32,7 @@ export function CreatePoolDialog() {
         name,
         folder || "DIRECTORY",
         option("--kind", kind === "external" && kind),
+        shared && "--shared",
       )}
       run={run}
     >
@@ -57,6 +63,7 @@ export function CreatePoolDialog() {
           />
         </Stack>
       </Radio.Group>
+      {shareable && <Checkbox label="Share it with the cluster's hosts" {...sharedInput} />}
     </ActionDialog>
   );
 }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { Link, Redirect, Route, Switch } from "wouter";
 import { ActivityPage } from "../activity/ActivityPage";
 import { sessionQuery } from "../api/queries";
+import { ClusterPage } from "../cluster/ClusterPage";
 import { OverviewPage } from "../overview/OverviewPage";
+import { ProtectionPage } from "../protection/ProtectionPage";
 import { SettingsPage } from "../settings/SettingsPage";
 import { DiskPage, VmPage } from "../subject/SubjectPage";
 import { Dialogs } from "../ui/dialogs";
@@ -35,6 +38,8 @@ export function App() {
             <DiskPage key={`${pool}/${disk}`} disk={`${pool}/${disk}`} tab={tab} />
           )}
         </Route>
+        <Route path="/protection" component={ProtectionPage} />
+        <Route path="/cluster" component={ClusterPage} />
         <Route path="/activity" component={ActivityPage} />
         <Route path="/settings/:tab?">{({ tab }) => <SettingsPage tab={tab} />}</Route>
         <Route path="/login">

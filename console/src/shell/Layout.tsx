@@ -17,6 +17,14 @@ import { Note } from "../ui/states";
 import logo from "./logo.svg";
 import { logOut } from "./session";
 
+const SECTIONS: [href: string, text: string][] = [
+  ["/", "Overview"],
+  ["/protection", "Protection"],
+  ["/cluster", "Cluster"],
+  ["/activity", "Activity"],
+  ["/settings", "Settings"],
+];
+
 export function Brand() {
   return (
     <Link href="/" className="brand">
@@ -35,7 +43,7 @@ export function Layout({
 }) {
   const connected = useEvents();
   const [path] = useLocation();
-  const section = ["/activity", "/settings"].find((each) => path.startsWith(each)) ?? "/";
+  const section = SECTIONS.findLast(([href]) => path.startsWith(href))?.[0] ?? "/";
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const other = useComputedColorScheme() === "dark" ? "light" : "dark";
   return (
@@ -46,15 +54,7 @@ export function Layout({
         </a>
         <div>
           <Brand />
-          <Links
-            label="Main"
-            current={section}
-            links={[
-              ["/", "Overview"],
-              ["/activity", "Activity"],
-              ["/settings", "Settings"],
-            ]}
-          />
+          <Links label="Main" current={section} links={SECTIONS} />
           <Group className="account" gap="xs" wrap="nowrap">
             <span className="muted wide-only">{session.name}</span>
             <Tag>{session.role}</Tag>

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath, snapshotPath } from "../api/address";
 import { api, result, resultWith, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
 import { size, span } from "../format/units";
+import { useRoleBlock } from "../shell/session";
 import { ActionDialog } from "../ui/dialogs";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
-import { disksWith, isRunning, type Subject, subjectName } from "./subject";
+import { disksWith, isRunning, type Subject, subjectName, vmSnapshot } from "./subject";
 import { nameFromTime } from "./TakeDialog";
 
 const REVERT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/revert";
@@ -75,7 +77,13 @@ function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean })
 
 export function RevertDialog({ subject, name }: { subject: Subject; name: string }) {
   const { vm, disk } = subject;
-  const restart = isRunning(subject);
+  const running = isRunning(subject);
+  const libvirt = vm?.address.startsWith("libvirt:");
+  const hasMemory = libvirt && Boolean(vmSnapshot(subject, name)?.memoryBytes);
+  const [resume, resumeInput] = useFlag(hasMemory);
+  const [restoreDefinition, definitionInput] = useFlag();
+  const notAdmin = useRoleBlock("admin");
+  const restart = running && !resume;
   const query = useQuery({
     queryKey: ["revert-preview", subjectName(subject), name],
     gcTime: 0,
@@ -90,7 +98,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
       ? await result(
           api.POST(VM_REVERT, {
             params: { path: { vm: vm.name, snapshot: name } },
-            body: { keepAs, restart },
+            body: { keepAs, restart, resume, restoreDefinition },
           }),
         )
       : await result(
@@ -107,24 +115,31 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
     `${subjectName(subject)}@${name}`,
     option("--keep-as", keepAs),
     restart && "--restart",
+    resume && "--resume",
+    restoreDefinition && "--restore-definition",
   );
   return (
     <ActionDialog
       title={`Revert ${subjectName(subject)} to ${name}`}
-      submitLabel={restart ? "Revert and restart" : "Revert"}
+      submitLabel={resume ? "Revert and resume" : restart ? "Revert and restart" : "Revert"}
       command={line}
       destructive={!keep}
       ready={query.isSuccess}
       run={run}
     >
       <Loaded query={query}>{(previews) => <Consequence previews={previews} keep={keep} />}</Loaded>
-      {restart && (
+      {running && (
         <Note tone="warn" title="The VM is running">
-          It loses what is only in its memory, and restarts from the snapshot.
+          It loses what is only in its memory, and {resume ? "resumes" : "restarts"} from the
+          snapshot.
         </Note>
       )}
       <Checkbox label="Keep the current state as a snapshot" data-autofocus {...keepInput} />
       {keep && <TextInput label="Name of that snapshot" required {...keepNameInput} />}
+      {hasMemory && <Checkbox label="Resume from the snapshot's memory" {...resumeInput} />}
+      {libvirt && !notAdmin && (
+        <Checkbox label="Also restore the VM's definition" {...definitionInput} />
+      )}
     </ActionDialog>
   );
 }

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { SegmentedControl } from "@mantine/core";
 import { IconCamera } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath, diskUrl, vmUrl } from "../api/address";
 import { api, result } from "../api/client";
 import { vmQuery } from "../api/queries";
+import { MigrateDialog } from "../cluster/MigrateDialog";
 import { FilesTab } from "../files/FilesTab";
 import { count, size } from "../format/units";
 import { MapTab } from "../map/MapTab";
+import { MoveDialog, ReleaseVmDialog } from "../relocate/relocateDialogs";
 import { ReplicateDialog } from "../settings/Replication";
 import { ScheduleDialog } from "../settings/ScheduleDialog";
 import { TreeTab } from "../tree/TreeTab";
@@ -16,7 +19,7 @@ import { Card, Links, PageTitle, Tag } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, message, Note } from "../ui/states";
 import { DeleteDiskDialog } from "./DeleteDialog";
-import { disksOf, type Subject, subjectName, subjectReference } from "./subject";
+import { disksOf, isRunning, type Subject, subjectName, subjectReference } from "./subject";
 import { TakeDialog } from "./TakeDialog";
 import { StatusTag } from "./tags";
 
@@ -32,7 +35,10 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
         title={name}
         tags={vm && <StatusTag status={vm.status} />}
         detail={
-          vm && [vm.address, vm.program, count(disks.length, "disk")].filter(Boolean).join(" · ")
+          vm &&
+          [vm.host && `on ${vm.host}`, vm.address, vm.program, count(disks.length, "disk")]
+            .filter(Boolean)
+            .join(" · ")
         }
       >
         {disk && <Actions subject={{ disk, vm }} />}
@@ -55,7 +61,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             ) : (
               <Card>
                 <Empty title="This VM has no disk in a pool">
-                  Stop it, and move its image into a pool with varve disk adopt.
+                  Move its disks into a pool with Adopt VM, on the overview.
                 </Empty>
               </Card>
             )}
@@ -77,6 +83,7 @@ export function DiskPage({ disk, tab }: { disk: string; tab: string | undefined 
     size(found.size),
     count(found.depth, "layer"),
     found.clonedFrom && `clone of ${found.clonedFrom}`,
+    found.owner && `in use on ${found.owner.host}`,
   ];
   return (
     <>
@@ -98,12 +105,29 @@ export function DiskPage({ disk, tab }: { disk: string; tab: string | undefined 
 }
 
 function Actions({ subject }: { subject: Subject }) {
+  const { vm } = subject;
   const what = subjectReference(subject);
   return (
     <>
-      {!subject.vm && (
+      {vm ? (
+        <ActionButton size="sm" needs="admin" dialog={<ReleaseVmDialog vm={vm.name} />}>
+          Release VM
+        </ActionButton>
+      ) : (
         <ActionButton size="sm" dialog={<DeleteDiskDialog disk={subject.disk} />}>
           Delete disk
+        </ActionButton>
+      )}
+      <ActionButton size="sm" dialog={<MoveDialog subject={subject} />}>
+        Move
+      </ActionButton>
+      {vm?.host && (
+        <ActionButton
+          size="sm"
+          blocked={!isRunning(subject) && "Only a running VM migrates."}
+          dialog={<MigrateDialog vm={vm.name} from={vm.host} />}
+        >
+          Migrate
         </ActionButton>
       )}
       <ActionButton size="sm" dialog={<ReplicateDialog what={what} />}>

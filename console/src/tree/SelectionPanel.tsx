@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { CloseButton, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { diskPath } from "../api/address";
 import { count, timestamp } from "../format/units";
+import { BootTestDialog, BootTestTag, verificationsQuery } from "../protection/BootTests";
 import { CloneDialog } from "../subject/CloneDialog";
+import { DefinitionDialog } from "../subject/DefinitionDialog";
 import { DeleteSnapshotsDialog } from "../subject/DeleteDialog";
 import { DeletePreview, previewQuery } from "../subject/DeletePreview";
 import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
@@ -93,6 +97,23 @@ function SnapshotActions({
       <ActionButton dialog={<DescribeDialog name={name} parts={parts} remark={node.remark} />}>
         Describe
       </ActionButton>
+      {subject.vm && (
+        <>
+          <ActionButton
+            blocked={partial}
+            dialog={<BootTestDialog vm={subject.vm.name} snapshot={name} />}
+          >
+            Test boot
+          </ActionButton>
+          <ActionButton
+            needs="admin"
+            blocked={partial}
+            dialog={<DefinitionDialog vm={subject.vm.name} snapshot={name} />}
+          >
+            Definition
+          </ActionButton>
+        </>
+      )}
     </div>
   );
 }
@@ -107,11 +128,19 @@ function SnapshotFacts({
   author: string | undefined;
 }) {
   const whole = vmSnapshot(subject, node.name);
+  const test = useQuery({
+    ...verificationsQuery,
+    enabled: Boolean(whole),
+  }).data?.verifications.find(
+    ({ pool, vm, snapshot }) =>
+      pool === diskPath(subject.disk).pool && vm === subject.vm?.name && snapshot === node.name,
+  );
   return (
     <Facts
       rows={[
         ["Taken", [timestamp(node.created), origin(node, author)].filter(Boolean).join(" ")],
         ["Consistency", whole?.reached && CONSISTENCY[whole.reached]],
+        ["Boot test", test && <BootTestTag key="test" passed={test.passed} />],
         [
           "Memory",
           Boolean(whole?.memoryBytes) && <Bytes key="memory" value={whole?.memoryBytes} />,

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Stack } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { command } from "../format/command";
+import { CommandLine } from "../ui/CommandLine";
+import { Card, PageTitle, Tag } from "../ui/page";
+import { Loaded, message, Note } from "../ui/states";
+import { Members } from "./Members";
+import { Migrations } from "./Migrations";
+import { Owners } from "./Owners";
+import { clusterQuery } from "./queries";
+
+function NoCluster() {
+  return (
+    <Card title="This host is in no cluster">
+      <Stack className="padded">
+        <div>
+          Hosts that share a CephFS can migrate VMs live, and take over the VMs of a failed host.
+          Create the cluster here, then join two more hosts with the token that it prints.
+        </div>
+        <CommandLine text={command("cluster create", "--address", "IP")} />
+      </Stack>
+    </Card>
+  );
+}
+
+export function ClusterPage() {
+  const query = useQuery(clusterQuery);
+  const status = query.data;
+  const tag = status?.id && (
+    <Tag tone={status.quorum ? "good" : "bad"}>{status.quorum ? "has a quorum" : "no quorum"}</Tag>
+  );
+  return (
+    <>
+      <PageTitle title="Cluster" tags={tag} />
+      <Loaded query={query}>
+        {(cluster) =>
+          cluster.id === null ? (
+            <NoCluster />
+          ) : (
+            <>
+              {cluster.problem && (
+                <Note tone="bad" role="alert" title={message(cluster.problem.detail)}>
+                  {cluster.problem.cure}
+                </Note>
+              )}
+              <Members cluster={cluster} />
+              <Migrations />
+              <Owners />
+            </>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}

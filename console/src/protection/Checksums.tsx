@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { api, result, type Schemas } from "../api/client";
+import { command, option } from "../format/command";
+import { count, hex, size } from "../format/units";
+import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { Card, Tag, Time } from "../ui/page";
+import { useFlag, useText } from "../ui/state";
+import { Empty, Loaded, message, Note } from "../ui/states";
+
+const LISTED_RANGES = 3;
+
+function affected({ subject, ranges }: Schemas["DamagedFileAffected"]): string {
+  const listed = ranges
+    .slice(0, LISTED_RANGES)
+    .map(({ offset, length }) => `${size(length)} at ${hex(offset)}`);
+  if (ranges.length > LISTED_RANGES) listed.push(`${ranges.length - LISTED_RANGES} more`);
+  return listed.length > 0 ? `${subject}: ${listed.join(", ")}` : subject;
+}
+
+/** With `damaged`, it reads only the files that are known to be damaged. */
+export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?: boolean }) {
+  const [rate, rateInput] = useText();
+  const [repair, repairInput] = useFlag(damaged);
+  const [every, everyInput] = useText();
+  async function schedule() {
+    const { warnings } = await result(
+      api.PUT("/pools/{pool}/scrub-schedule", {
+        params: { path: { pool } },
+        body: { every, rate: rate || undefined, repair },
+      }),
+    );
+    return { text: `Changed the scrub schedule of ${pool}.`, warnings };
+  }
+  async function scrub() {
+    const { pools, warnings = [] } = await result(
+      api.POST("/scrubs", { body: { pool, rate: rate || undefined, repair, damaged } }),
+    );
+    return {
+      text: pools
+        .map(
+          (each) =>
+            `${each.pool}: ${count(each.verified, "file")} verified, ${each.added} newly covered, ${each.repaired.length} repaired, ${each.damage.length} damaged.`,
+        )
+        .join(" "),
+      warnings: [
+        ...pools.flatMap((each) =>
+          each.damage.flatMap((file) => [file.problem, ...file.affected.map(affected)]),
+        ),
+        ...pools.flatMap((each) => each.problems),
+        ...warnings,
+      ],
+    };
+  }
+  return (
+    <ActionDialog
+      title={`${damaged ? "Repair" : "Scrub"} ${pool}`}
+      submitLabel={every ? "Schedule" : damaged ? "Repair" : "Scrub"}
+      command={command(
+        "scrub",
+        pool,
+        option("--every", every),
+        option("--rate", rate),
+        repair && "--repair",
+        damaged && "--damaged",
+      )}
+      run={every ? schedule : scrub}
+    >
+      <TextInput label="Bytes per second" placeholder="200M" data-autofocus {...rateInput} />
+      <Checkbox label="Repair damage from replicas" {...repairInput} />
+      {!damaged && (
+        <TextInput
+          label="Repeat every"
+          description="Such as 30d, or never to end the schedule. Leave it empty to scrub once, now."
+          {...everyInput}
+        />
+      )}
+    </ActionDialog>
+  );
+}
+
+function PoolRow({ status }: { status: Schemas["ScrubStatus"] }) {
+  const { pool, coveredLayers, pendingLayers, verifiedSince, every, damage } = status;
+  return (
+    <li>
+      <div className="grow">
+        <span className="name">{pool}</span>{" "}
+        {damage.length > 0 && <Tag tone="bad">{count(damage.length, "damaged file")}</Tag>}
+        <div className="muted small">
+          {coveredLayers} of {count(coveredLayers + pendingLayers, "frozen layer")} with checksums ·{" "}
+          {every ? `scrubbed every ${every}` : "no scheduled scrub"}
+          {verifiedSince && (
+            <>
+              {" "}
+              · oldest check <Time value={verifiedSince} />
+            </>
+          )}
+        </div>
+        {damage.map((file) => (
+          <Note key={file.file} tone="bad" title={message(file.problem)}>
+            {file.affected.map((each) => (
+              <div key={each.subject}>{affected(each)}</div>
+            ))}
+          </Note>
+        ))}
+      </div>
+      {damage.length > 0 && (
+        <ActionButton needs="admin" dialog={<ScrubDialog pool={pool} damaged />}>
+          Repair
+        </ActionButton>
+      )}
+      <ActionButton needs="admin" aria-label={`Scrub ${pool}`} dialog={<ScrubDialog pool={pool} />}>
+        Scrub
+      </ActionButton>
+    </li>
+  );
+}
+
+export function Checksums() {
+  const query = useQuery({ queryKey: ["scrubs"], queryFn: () => result(api.GET("/scrubs")) });
+  return (
+    <Card title="Checksums">
+      <Loaded query={query}>
+        {(pools) =>
+          pools.length === 0 ? (
+            <Empty title="No pool has checksums">Only virtual storage has them.</Empty>
+          ) : (
+            <ul className="rows">
+              {pools.map((each) => (
+                <PoolRow key={each.pool} status={each} />
+              ))}
+            </ul>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}

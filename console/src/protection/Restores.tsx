@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useQuery } from "@tanstack/react-query";
+import { api, result, type Schemas } from "../api/client";
+import { command } from "../format/command";
+import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { perform } from "../ui/notices";
+import { Card, Tag } from "../ui/page";
+import { Empty, Loaded, Note } from "../ui/states";
+import { RestoreDialog, restoreRemarks } from "./RestoreDialog";
+
+async function resume(name: string) {
+  const vm = await result(api.POST("/restores/{name}/resume", { params: { path: { name } } }));
+  return { text: `Restored ${vm.name} from ${vm.snapshot}.`, warnings: restoreRemarks(vm) };
+}
+
+function AbortDialog({ name }: { name: string }) {
+  async function run() {
+    const { warnings } = await result(
+      api.DELETE("/restores/{name}", { params: { path: { name } } }),
+    );
+    return { text: `Discarded the restore of ${name}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title={`Discard the restore of ${name}`}
+      submitLabel="Discard"
+      destructive
+      command={command("vm restore", "--abort", name)}
+      run={run}
+    >
+      <Note tone="bad">What the guest has written since it started is lost permanently.</Note>
+    </ActionDialog>
+  );
+}
+
+function RestoreRow({
+  restore: { name, pool, active, live },
+}: {
+  restore: Schemas["PendingRestore"];
+}) {
+  const blocked = active && "The restore is still running.";
+  return (
+    <li>
+      <div className="grow">
+        <span className="name">{name}</span> into {pool}{" "}
+        <Tag tone={active ? "info" : "bad"}>{active ? "copying" : "interrupted"}</Tag>
+        {live && (
+          <div className="muted small">
+            The guest depends on its replica until the copy is complete.
+          </div>
+        )}
+      </div>
+      <ActionButton
+        needs="admin"
+        blocked={blocked}
+        command={command("vm restore", "--resume", name)}
+        onClick={() => perform(() => resume(name))}
+      >
+        Resume
+      </ActionButton>
+      <ActionButton needs="admin" blocked={blocked} dialog={<AbortDialog name={name} />}>
+        Discard
+      </ActionButton>
+    </li>
+  );
+}
+
+export function Restores() {
+  const query = useQuery({ queryKey: ["restores"], queryFn: () => result(api.GET("/restores")) });
+  const start = (
+    <ActionButton needs="admin" variant="filled" dialog={<RestoreDialog />}>
+      Restore a VM
+    </ActionButton>
+  );
+  return (
+    <Card title="Restores" actions={start}>
+      <Loaded query={query}>
+        {(restores) =>
+          restores.length === 0 ? (
+            <Empty title="No restore is in progress">
+              A restore brings a VM back from its replica, with its snapshots and its definition.
+            </Empty>
+          ) : (
+            <ul className="rows">
+              {restores.map((each) => (
+                <RestoreRow key={`${each.pool}/${each.name}`} restore={each} />
+              ))}
+            </ul>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { api, result, type Schemas } from "../api/client";
+import { command, option } from "../format/command";
+import { span } from "../format/units";
+import { useRoleBlock } from "../shell/session";
+import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { perform } from "../ui/notices";
+import { Card, Tag } from "../ui/page";
+import { useFlag, useText } from "../ui/state";
+import { Empty, Loaded, Note } from "../ui/states";
+
+const EVENTS: Schemas["HookEvent"][] = ["failure", "before-snapshot", "after-snapshot"];
+
+function HookDialog() {
+  const [name, nameInput] = useText();
+  const [chosen, eventInput] = useText("failure");
+  const [target, targetInput] = useText();
+  const [match, matchInput] = useText();
+  const [timeout, timeoutInput] = useText();
+  const [wanted, requiredInput] = useFlag();
+  const on = EVENTS.find((each) => each === chosen) ?? "failure";
+  const required = wanted && on === "before-snapshot";
+  const isUrl = /^https?:\/\//.test(target);
+  async function run() {
+    const body = {
+      on,
+      required,
+      match: match || undefined,
+      timeout: timeout || undefined,
+      ...(isUrl ? { url: target } : { command: target }),
+    };
+    const { warnings } = await result(
+      api.PUT("/hooks/{name}", { params: { path: { name } }, body }),
+    );
+    return { text: `Saved the hook ${name}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title="Add a hook"
+      submitLabel="Save"
+      command={command(
+        "hook set",
+        name || "NAME",
+        ["--on", on],
+        option(isUrl ? "--url" : "--command", target),
+        option("--match", match),
+        option("--timeout", timeout),
+        required && "--required",
+      )}
+      run={run}
+    >
+      <TextInput
+        label="Name"
+        description="It replaces a hook of the same name."
+        required
+        data-autofocus
+        {...nameInput}
+      />
+      <NativeSelect label="Event" data={EVENTS} {...eventInput} />
+      <TextInput
+        label="Command or URL"
+        description="A shell command on the server, or a URL that receives the event as JSON."
+        required
+        {...targetInput}
+      />
+      <TextInput label="Only for" placeholder="every VM, disk and pool" {...matchInput} />
+      <TextInput label="Time-out" placeholder="60s" {...timeoutInput} />
+      {on === "before-snapshot" && (
+        <Checkbox label="Take no snapshot if it fails" {...requiredInput} />
+      )}
+    </ActionDialog>
+  );
+}
+
+function RemoveDialog({ hook: { name, on } }: { hook: Schemas["Hook"] }) {
+  async function run() {
+    const { warnings } = await result(api.DELETE("/hooks/{name}", { params: { path: { name } } }));
+    return { text: `Removed the hook ${name}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title={`Remove the hook ${name}`}
+      submitLabel="Remove"
+      destructive
+      command={command("hook remove", name)}
+      run={run}
+    >
+      <Note tone="warn">It no longer runs on the event {on}.</Note>
+    </ActionDialog>
+  );
+}
+
+function HookRow({ hook }: { hook: Schemas["Hook"] }) {
+  const { name } = hook;
+  async function test() {
+    const { warnings } = await result(
+      api.POST("/hooks/{name}/test", { params: { path: { name } } }),
+    );
+    return { text: `The hook ${name} succeeded.`, warnings };
+  }
+  return (
+    <li>
+      <div className="grow">
+        <span className="name">{name}</span> <Tag>{hook.on}</Tag>{" "}
+        {hook.required && <Tag tone="info">required</Tag>}
+        <div>
+          <code>{hook.command ?? hook.url}</code>
+        </div>
+        <div className="muted small">
+          For {hook.match ?? "everything"} · time-out {span(hook.timeoutSeconds * 1000)}
+        </div>
+      </div>
+      <ActionButton
+        needs="admin"
+        command={command("hook test", name)}
+        onClick={() => perform(test)}
+      >
+        Test
+      </ActionButton>
+      <ActionButton needs="admin" dialog={<RemoveDialog hook={hook} />}>
+        Remove
+      </ActionButton>
+    </li>
+  );
+}
+
+function HookList() {
+  const query = useQuery({ queryKey: ["hooks"], queryFn: () => result(api.GET("/hooks")) });
+  return (
+    <Loaded query={query}>
+      {(hooks) =>
+        hooks.length === 0 ? (
+          <Empty title="No hooks">
+            Without a hook, nobody is notified when a schedule, a replica or a scrub fails.
+          </Empty>
+        ) : (
+          <ul className="rows">
+            {hooks.map((hook) => (
+              <HookRow key={hook.name} hook={hook} />
+            ))}
+          </ul>
+        )
+      }
+    </Loaded>
+  );
+}
+
+export function Hooks() {
+  const blocked = useRoleBlock("admin");
+  const add = (
+    <ActionButton needs="admin" variant="filled" dialog={<HookDialog />}>
+      Add hook
+    </ActionButton>
+  );
+  return (
+    <Card title="Hooks" actions={add}>
+      {blocked ? <Empty title="Hooks are hidden">{blocked}</Empty> : <HookList />}
+    </Card>
+  );
+}
