@@ -8,10 +8,12 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.relocate.Handover;
 import io.varve.engine.internal.relocate.ReleaseDisks;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
@@ -132,6 +134,8 @@ final class VmRelease {
       for (VmDisk device : devices.keySet()) {
         Resolver.Found disk = found.get(items.size());
         Path file = fileOf(disk, device);
+        new KnownDamage(parts.context())
+            .requireNone(disk.site(), disk.disk().activeLayer(), RangeSet.ALL);
         Chain content = open(disk, device, running || dryRun);
         items.add(new ReleaseDisks.Item(disk, device, content, file));
         long bytes = CopyNeed.of(FreeSpaceGuard.in(parts.context(), directory), content);
