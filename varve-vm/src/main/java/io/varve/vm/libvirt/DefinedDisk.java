@@ -114,6 +114,11 @@ record DefinedDisk(Element element) {
     Xml.remove(driver, "metadata_cache");
   }
 
+  /// True unless QEMU bypasses the host's page cache.
+  boolean isCached() {
+    return !List.of("none", "directsync").contains(driver().getAttribute("cache"));
+  }
+
   /// Makes a served disk connect to another socket.
   void useSocket(Path socket) {
     Xml.descendants(element, "source", "host")
@@ -157,8 +162,7 @@ record DefinedDisk(Element element) {
       }
     }
     // libvirt rejects native I/O if the cache mode has been changed to a buffered one.
-    if (driver.getAttribute("io").equals("native")
-        && !List.of("none", "directsync").contains(driver.getAttribute("cache"))) {
+    if (driver.getAttribute("io").equals("native") && isCached()) {
       driver.removeAttribute("io");
     }
     if (!old.hasAttribute("error_policy") && driver.getAttribute("error_policy").equals("stop")) {

@@ -13,6 +13,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtMigration;
 import io.varve.image.op.Progress;
 import java.net.URLEncoder;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,6 +82,17 @@ final class DomainMigration implements GuestMigration {
       domain.calls().migration().abort();
       return true;
     });
+  }
+
+  @Override
+  public List<String> risks(List<Path> files) throws VmException {
+    return brief.call(domain::now).disks().stream()
+        .filter(disk -> disk.isOneOf(files) && disk.isCached())
+        .map(disk ->
+            ("disk %s of '%s' uses the host's page cache, which may be stale on a shared file"
+                    + " system; set cache='none' in its definition")
+                .formatted(disk.device(), domain.name()))
+        .toList();
   }
 
   @Override

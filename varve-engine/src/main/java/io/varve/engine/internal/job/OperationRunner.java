@@ -100,7 +100,9 @@ public final class OperationRunner {
                       attached.requireThisHost(found);
                     }
                     journal.recover(site, family, Set.of(found.disk().id()));
-                    definitions.requireNotMigrating(List.of(found));
+                    if (!frozenOnly) {
+                      definitions.requireNotMigrating(List.of(found));
+                    }
                     return inFamily(family, resolver.again(found.disk().id(), address), verb);
                   }
                 });
