@@ -278,6 +278,9 @@ class LayeringTest {
         noClasses()
             .that(are(module))
             .and()
+            // It tests how the file system renames, in a scratch directory.
+            .doNotHaveSimpleName("StoreContract")
+            .and()
             .haveNameNotMatching(
                 ".*\\.(AtomicFile|Fence|WorkFolder|ImageFiles|ReturnFiles)(\\$.*)?")
             .should()
