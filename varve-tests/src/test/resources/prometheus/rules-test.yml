@@ -10,6 +10,8 @@ tests:
       - {series: 'varve_pool_up{name="good"}', values: 1x40}
       - {series: 'varve_disk_damaged{name="bad"}', values: 1x40}
       - {series: 'varve_disk_damaged{name="good"}', values: 0x40}
+      - {series: 'varve_scrub_damaged_files{name="bad"}', values: 1x40}
+      - {series: 'varve_scrub_damaged_files{name="good"}', values: 0x40}
       - {series: 'varve_pool_free_bytes{name="bad"}', values: 4x40}
       - {series: 'varve_pool_free_bytes{name="good"}', values: 16x40}
       - {series: 'varve_pool_capacity_bytes{name="bad"}', values: 100x40}
@@ -44,4 +46,4 @@ tests:
       - expr: count by (name) (ALERTS{alertstate="firing"})
         eval_time: 2h
         exp_samples:
-          - {labels: '{name="bad"}', value: 13}
+          - {labels: '{name="bad"}', value: 14}

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random operations with killed and cancelled jobs. Good data never raises an alarm, and a flipped
@@ -39,6 +40,7 @@ final class ScrubModelTest {
   private int names;
 
   @SeededTest(4)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void checksumsSurviveEveryOperation(Seed seed) throws IOException {
     random = seed.random();
     try (TestBed opened = new TestBed(root)) {

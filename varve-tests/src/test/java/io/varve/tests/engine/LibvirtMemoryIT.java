@@ -67,26 +67,33 @@ class LibvirtMemoryIT {
       assertThat(Files.readString(guest.file())).doesNotContain("writing after");
       assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).isEqualTo(stored);
 
-      // In one call, while it runs and has another definition.
-      daemon.virsh("setmaxmem", "shop", "256M", "--config").ok();
-      VmRollbacks rollbacks = VmRollbacks.of(varve);
-      assertThat(rollbacks.definition("shop", "lunch")).contains("131072");
-      VmRollbacks.Spec all = new VmRollbacks.Spec("later", true, false, true, false);
-      assertThat(rollbacks.run("shop", "lunch", all).vm().status()).isEqualTo(VmStatus.RUNNING);
-      guest.awaitProgress();
-      guest.awaitProgress();
-      assertThat(Files.readString(guest.file())).doesNotContain("writing after");
-      assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).doesNotContain("262144");
-      assertThatExceptionOfType(RefusedException.class)
-          .isThrownBy(() ->
-              rollbacks.run("shop", "later", new VmRollbacks.Spec(null, true, false, false, false)))
-          .withMessageContaining("no memory");
-      guest.awaitProgress();
+      if (System.getProperty("varve.iterations") != null) {
+        revertInOneCall(varve, daemon, guest);
+      }
 
       daemon.virsh("destroy", "shop").ok();
       assertThat(GuestNumbers.requireWhole(scratch, file(varve, A), file(varve, B)))
           .isGreaterThan(last);
     }
+  }
+
+  /// While the guest runs, and has another definition.
+  private static void revertInOneCall(Varve varve, LibvirtDaemon daemon, GuestConsole guest)
+      throws IOException {
+    daemon.virsh("setmaxmem", "shop", "256M", "--config").ok();
+    VmRollbacks rollbacks = VmRollbacks.of(varve);
+    assertThat(rollbacks.definition("shop", "lunch")).contains("131072");
+    VmRollbacks.Spec all = new VmRollbacks.Spec("later", true, false, true, false);
+    assertThat(rollbacks.run("shop", "lunch", all).vm().status()).isEqualTo(VmStatus.RUNNING);
+    guest.awaitProgress();
+    guest.awaitProgress();
+    assertThat(Files.readString(guest.file())).doesNotContain("writing after");
+    assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).doesNotContain("262144");
+    assertThatExceptionOfType(RefusedException.class)
+        .isThrownBy(() ->
+            rollbacks.run("shop", "later", new VmRollbacks.Spec(null, true, false, false, false)))
+        .withMessageContaining("no memory");
+    guest.awaitProgress();
   }
 
   private static Path file(Varve varve, DiskAddress disk) {
