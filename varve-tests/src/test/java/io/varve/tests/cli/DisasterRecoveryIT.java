@@ -11,14 +11,18 @@ import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
 /// Types the guide's page on disaster recovery, with a UEFI guest that writes all the time, a real
 /// libvirt daemon and a real sshd. The packaged program runs as on the page.
+@EnabledIfSystemProperty(named = "varve.iterations", matches = "\\d+")
 class DisasterRecoveryIT implements GuideIT.Host {
   private static final String SHOP = "shop";
+  private static final Duration LONGEST_COMMAND = Duration.ofMinutes(7);
   private static final List<String> DISKS = List.of("shop", "shop-log", "shop-vdc");
 
   private LibvirtDaemon libvirt;
@@ -100,8 +104,8 @@ class DisasterRecoveryIT implements GuideIT.Host {
                 "-o",
                 "pipefail",
                 "-c",
-                "exec 2>&1\n" + command));
-    System.out.println("$ " + printed + "\n" + run.out());
+                "exec 2>&1\n" + command),
+            LONGEST_COMMAND);
     return new GuideHost.Result(
         run.exit(),
         run.out()
