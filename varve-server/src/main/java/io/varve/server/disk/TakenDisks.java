@@ -48,7 +48,8 @@ final class TakenDisks {
   }
 
   private static boolean hasEpoch(OpenDisk disk, Attachment row) {
-    return disk.attachment() instanceof Attachment own && own.epoch().equals(row.epoch());
+    Attachment own = disk.attachment();
+    return own != null && own.epoch().equals(row.epoch());
   }
 
   /// Only QEMU is killed, because the row comes from a pool. Other clients get I/O errors.

@@ -14,9 +14,7 @@ public final class CephMount {
   public static Optional<String> metadataServer(Path directory) throws IOException {
     return Optional.ofNullable(Mount.of(directory))
         .filter(mount -> mount.type().matches("ceph|fuse\\.ceph(-fuse)?"))
-        .map(mount ->
-            mount.options().get("mds_namespace") instanceof String name
-                ? "mds." + name + ":0"
-                : "mds.0");
+        .map(mount -> mount.options().getOrDefault("mds_namespace", ""))
+        .map(name -> name.isEmpty() ? "mds.0" : "mds." + name + ":0");
   }
 }
