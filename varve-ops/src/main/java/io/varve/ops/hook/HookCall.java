@@ -106,6 +106,7 @@ final class HookCall {
       }
     });
     Process process = builder.start();
+    @SuppressWarnings("JdkObsolete") // Two threads use it.
     StringBuffer output = new StringBuffer();
     Thread.ofPlatform().daemon().start(() -> feed(process));
     Thread reader = Thread.ofPlatform().daemon().start(() -> drain(process, output));

@@ -127,7 +127,7 @@ class HooksTest {
 
   @Test
   void aWebhookGetsJsonAndItsUrlStaysOutOfTheAuditLog() throws Exception {
-    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+    try (ServerSocket server = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
       String url = "http://127.0.0.1:%d/token-123".formatted(server.getLocalPort());
       bed.call(
           HookOperations.SET, new SetHook("chat", HookEvent.FAILURE, null, null, url, null, false));

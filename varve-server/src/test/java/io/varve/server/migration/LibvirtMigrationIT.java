@@ -139,10 +139,9 @@ class LibvirtMigrationIT {
     long before = lastNumber(vm, name);
     if (!BOOTED) {
       String write =
-          "qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend \"write -P %d 0 4k\"";
-      (host == bed.h1 ? first : second)
-          .virsh("qemu-monitor-command", "--hmp", vm, write.formatted(before + 1))
-          .ok();
+          "qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend \"write -P %d 0 4k\""
+              .formatted(before + 1);
+      (host == bed.h1 ? first : second).virsh("qemu-monitor-command", "--hmp", vm, write).ok();
     }
     for (int i = 0; lastNumber(vm, snapshot(host, vm)) <= before; i++) {
       assertThat(i).as("snapshots without a write").isLessThan(BOOTED ? 50 : 0);

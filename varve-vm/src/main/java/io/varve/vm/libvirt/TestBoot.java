@@ -106,7 +106,9 @@ final class TestBoot {
     long start = System.nanoTime();
     while (true) {
       Optional<Definition> running = daemon.answer(() -> whileRunning(domain));
-      for (byte[] bytes; (bytes = console.readNBytes(WINDOW / 2)).length > 0; ) {
+      for (byte[] bytes = console.readNBytes(WINDOW / 2);
+          bytes.length > 0;
+          bytes = console.readNBytes(WINDOW / 2)) {
         output.append(new String(bytes, UTF_8));
         output.delete(0, Math.max(0, output.length() - WINDOW));
         if (pattern != null && pattern.matcher(output).find()) {

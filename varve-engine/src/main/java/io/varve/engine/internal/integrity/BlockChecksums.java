@@ -5,7 +5,6 @@ import io.varve.engine.internal.space.RangeSet;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -125,7 +124,8 @@ final class BlockChecksums {
         ByteBuffer.allocate(
             Math.toIntExact(HEADER + (long) starts.length * RUN + 4L * checksums.length + 4));
     out.putLong(MAGIC);
-    for (UUID id : List.of(header.layer, Objects.requireNonNullElse(header.base, NONE))) {
+    UUID base = header.base == null ? NONE : header.base;
+    for (UUID id : List.of(header.layer, base)) {
       out.putLong(id.getMostSignificantBits()).putLong(id.getLeastSignificantBits());
     }
     out.putLong(header.size).putLong(starts.length);
