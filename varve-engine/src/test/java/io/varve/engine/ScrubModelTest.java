@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random operations with killed and cancelled jobs. Good data never raises an alarm, and a flipped
@@ -40,7 +39,6 @@ final class ScrubModelTest {
   private int names;
 
   @SeededTest(4)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void checksumsSurviveEveryOperation(Seed seed) throws IOException {
     random = seed.random();
     try (TestBed opened = new TestBed(root)) {
@@ -140,7 +138,6 @@ final class ScrubModelTest {
     if (choice < 4 && !snapshots.isEmpty()) {
       bed.varve.snapshots().delete(at(pick(snapshots)));
     } else if (choice == 4) {
-      bed.varve.disks().list("p").forEach(each -> bed.varve.disks().finish(at(each.name())));
       bed.varve.pools().compact("p", false);
     } else {
       try {

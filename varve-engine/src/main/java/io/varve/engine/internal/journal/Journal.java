@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -194,8 +195,18 @@ public final class Journal {
   /// Recovers the operations that were creating a disk, whose family no other operation would lock.
   /// Skips those that are still running.
   public void recoverUnborn(PoolSite site) throws IOException {
+    recoverIdle(site, this::makesFamily);
+  }
+
+  /// Recovers the interrupted operations of a pool before work on all its layers, whose rows may
+  /// name files that are already gone. Skips those that are still running.
+  public void recoverAll(PoolSite site) throws IOException {
+    recoverIdle(site, _ -> true);
+  }
+
+  private void recoverIdle(PoolSite site, Predicate<IntentRow> wanted) throws IOException {
     List<IntentRow> rows =
-        context.read(tx -> tx.intents(site.row().id()).stream().filter(this::makesFamily).toList());
+        context.read(tx -> tx.intents(site.row().id()).stream().filter(wanted).toList());
     for (IntentRow row : rows) {
       try (PoolLocks.Held held = context.locks().tryExclusive(site, row.family())) {
         if (held != null) {

@@ -33,7 +33,10 @@ final class IntegrityImpl implements Integrity {
 
   @Override
   public ScrubResult scrub(ScrubSpec spec) {
-    return Problems.guard(() -> pass(spec).scrub());
+    return Problems.guard(() -> {
+      parts.journal().recoverAll(site(spec.pool()));
+      return pass(spec).scrub();
+    });
   }
 
   @Override

@@ -252,7 +252,13 @@ final class PoolsImpl implements Pools {
 
   @Override
   public CompactionPlan compact(String pool, boolean dryRun) {
-    return Problems.guard(() -> parts.compaction().byHand(parts.resolver().pool(pool), dryRun));
+    return Problems.guard(() -> {
+      PoolSite site = parts.resolver().pool(pool);
+      if (!dryRun) {
+        parts.journal().recoverAll(site);
+      }
+      return parts.compaction().byHand(site, dryRun);
+    });
   }
 
   @Override

@@ -297,8 +297,8 @@ final class VmDisks {
             + "' has no disk in a pool"
             + (excluded.isEmpty() ? "" : ": " + labels(excluded)),
         image.isPresent()
-            ? ("Under libvirt, run varve vm adopt DOMAIN --pool POOL. Otherwise shut it down and move"
-                    + " its image into a pool: varve disk adopt POOL/%s %s")
+            ? ("Under libvirt, run varve vm adopt DOMAIN --pool POOL. Otherwise shut it down and"
+                    + " move its image into a pool: varve disk adopt POOL/%s %s")
                 .formatted(vm, ShellWord.of(image.get()))
             : "Move its images into a pool with varve disk adopt or varve disk import. If varve"
                 + " serve provides its disks, register it by them: varve vm add NAME"
