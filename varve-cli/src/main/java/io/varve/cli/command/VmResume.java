@@ -13,11 +13,11 @@ import picocli.CommandLine.Parameters;
     name = "resume",
     description = {
       "Resumes a guest from a snapshot that was taken with --memory.",
-      "With libvirt, 'varve vm revert --resume' does both steps. Otherwise revert to that snapshot"
-          + " first, and do not write to the disks in between. libvirt starts the"
-          + " VM itself. Start plain QEMU with its original command line, the new paths of its"
-          + " disks and '-incoming defer'. The QEMU version, machine type and devices must match"
-          + " the snapshot; differences are reported before anything changes.",
+      "With libvirt, 'varve vm revert VM@NAME --resume' does both steps. Otherwise revert to that"
+          + " snapshot first, and do not write to the disks in between. libvirt starts the VM"
+          + " itself. Start plain QEMU with its original command line, the new paths of its disks"
+          + " and '-incoming defer'. The QEMU version, machine type and devices must match the"
+          + " snapshot; differences are reported before anything changes.",
     },
     footerHeading = "%nExample:%n",
     footer = {

@@ -149,7 +149,7 @@ final class ClusterNode implements Cluster, Closeable {
     if (listener != null) {
       listener.retain(roster);
     }
-    for (TlsStream stream : dialed) {
+    for (TlsStream stream : Set.copyOf(dialed)) {
       if (stream.socket().isClosed() || !roster.admits(stream.identity())) {
         dialed.remove(stream);
         stream.close();

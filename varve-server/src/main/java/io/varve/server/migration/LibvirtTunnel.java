@@ -64,7 +64,8 @@ final class LibvirtTunnel implements Closeable {
       if (!Files.getAttribute(daemon, "unix:uid").equals(0)) {
         Files.setOwner(bound, Files.getOwner(daemon));
       }
-      Files.move(bound, socket);
+      Files.createLink(socket, bound);
+      Files.delete(bound);
       Files.delete(hidden);
     } catch (IOException | RuntimeException e) {
       tunnel.close();

@@ -110,7 +110,7 @@ public final class RelaySession {
       return;
     }
     out.writeByte(OK);
-    out.write(result.array(), 0, result.position());
+    out.write(result.array(), result.arrayOffset(), result.position());
   }
 
   /// The result ends at the position of the returned buffer.
