@@ -50,8 +50,8 @@ public interface Disks {
 
   DiskView show(DiskAddress disk);
 
-  /// Finishes or undoes what a program that died left of a verb on the disk, as each verb does
-  /// first. [#show] only tells of it.
+  /// Finishes or undoes what a program that died left of an operation on the disk, as each
+  /// operation does first. [#show] only tells of it.
   default void finish(DiskAddress disk) {}
 
   /// The active layer and the depth of the chain. Unlike [#show], it need not read any layer.
@@ -86,8 +86,8 @@ public interface Disks {
   ///   virtual storage only
   DeleteOutcome delete(DiskAddress disk, boolean withSnapshots, @Nullable Duration grace);
 
-  /// Refuses a disk that another program writes to, as a verb does that needs it alone: for a
-  /// caller that asks its user before such a verb. Changes nothing.
+  /// Refuses a disk that another program writes to, as an operation does that needs it alone: for a
+  /// caller that asks its user before such an operation. Changes nothing.
   ///
   /// @param disk or the snapshot that it is to go back to
   default void requireUnused(DiskAddress disk) {}

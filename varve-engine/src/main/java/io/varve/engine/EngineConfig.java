@@ -17,8 +17,8 @@ import java.util.function.Supplier;
 /// @param clock times of snapshots, disks and layers
 /// @param zone of the hours in which jobs may run
 /// @param ids new identities
-/// @param progress hears long verbs
-/// @param lockWait how long a verb waits for another Varve before it says busy
+/// @param progress hears long operations
+/// @param lockWait how long an operation waits for another Varve before it says busy
 /// @param pause lets time pass while waiting
 /// @param steps called before each journaled step
 /// @param reserve room that copies and merges leave to VMs

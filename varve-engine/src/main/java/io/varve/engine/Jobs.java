@@ -9,7 +9,7 @@ import java.util.UUID;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// Work that verbs leave behind: merges of layers whose names are gone, and the like.
+/// Work that operations leave behind: merges of layers whose names are gone, and the like.
 ///
 /// A job is a row in the catalog, and survives its program. It is done by the program that runs it:
 /// nothing runs by itself. Its steps can be repeated and find themselves done, so that a job whose

@@ -22,13 +22,13 @@ public enum ProblemCode {
   SNAPSHOT_EXISTS,
   /// A file of that name is there and was not to be replaced.
   FILE_EXISTS,
-  /// The capability rule of the pool refuses the verb.
+  /// The capability rule of the pool refuses the operation.
   NOT_ALLOWED_HERE,
   /// The disk still has snapshots.
   HAS_SNAPSHOTS,
   /// A user holds the snapshot: it must not be deleted.
   HELD,
-  /// The active layer holds compute snapshots, which the verb would lose.
+  /// The active layer holds compute snapshots, which the operation would lose.
   HAS_COMPUTE_SNAPSHOTS,
   /// The pool still has disks.
   POOL_NOT_EMPTY,
@@ -72,7 +72,7 @@ public enum ProblemCode {
   VM_EXISTS,
   /// A VM cannot be reached, or refused what it was told.
   VM_REFUSED,
-  /// The VM runs, and the verb needs it to be off or started anew.
+  /// The VM runs, and the operation needs it to be off or started anew.
   VM_RUNS,
   /// No `varve serve` runs with this home.
   NO_SERVER,

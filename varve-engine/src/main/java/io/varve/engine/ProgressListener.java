@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-/// Hears how far a long verb is. Called from the thread of the verb and from its workers, one call
-/// at a time.
+/// Hears how far a long operation is. Called from the thread of the operation and from its workers,
+/// one call at a time.
 @FunctionalInterface
 public interface ProgressListener {
   ProgressListener NONE = (_, _, _) -> {};
@@ -11,7 +11,7 @@ public interface ProgressListener {
   ///   starts from zero again
   /// @param doneBytes so far
   /// @param totalBytes in all; 0 where it is not known
-  /// @throws java.util.concurrent.CancellationException to stop the verb
+  /// @throws java.util.concurrent.CancellationException to stop the operation
   void progress(String phase, long doneBytes, long totalBytes);
 
   /// Reports a failure that the operation's result does not depend on: a file that a list could not

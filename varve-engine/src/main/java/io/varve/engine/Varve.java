@@ -5,11 +5,11 @@ import java.util.ServiceLoader;
 
 /// The engine: pools, disks, snapshots, clones, and the bytes of disks.
 ///
-/// **Threads.** Everything may be called from any thread. Verbs on disks that share layers exclude
-/// each other, also between processes; verbs on others run side by side.
+/// **Threads.** Everything may be called from any thread. Operations on disks that share layers
+/// exclude each other, also between processes; operations on others run side by side.
 ///
-/// **Crashes.** A verb that was cut short is finished or undone when its disk is next used, also by
-/// another process.
+/// **Crashes.** An operation that was cut short is finished or undone when its disk is next used,
+/// also by another process.
 public interface Varve extends AutoCloseable {
   Pools pools();
 

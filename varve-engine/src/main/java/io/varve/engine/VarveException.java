@@ -3,8 +3,8 @@ package io.varve.engine;
 
 import org.jspecify.annotations.Nullable;
 
-/// A verb could not be done. Nothing that was there before is lost; a half-done verb is finished or
-/// undone when its disk is next used.
+/// An operation could not be done. Nothing that was there before is lost; a half-done operation is
+/// finished or undone when its disk is next used.
 ///
 /// The message reads `reason. cure`; both parts are there for programs too.
 public abstract sealed class VarveException extends RuntimeException

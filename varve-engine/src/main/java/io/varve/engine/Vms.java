@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// unreachable until [#add] connects it. Every method may be called from any thread and throws
 /// [VarveException].
 public interface Vms {
-  /// Makes a VM known, so that verbs on its disks need not wait until it is off.
+  /// Makes a VM known, so that operations on its disks need not wait until it is off.
   ///
   /// @param address `qmp:SOCKET`, a monitor socket of QEMU that nobody else uses, or
   ///   `libvirt:DOMAIN`
@@ -33,7 +33,7 @@ public interface Vms {
   /// Unregisters a VM in all homes, without changing it or its disks. A VM that has a schedule is
   /// only disconnected from this home. An interrupted operation on the VM is completed first.
   ///
-  /// @throws BusyException if that cannot be done now, or a verb on the VM is under way
+  /// @throws BusyException if that cannot be done now, or an operation on the VM is under way
   void remove(String name);
 
   /// All of them, by name. One that cannot be reached has a view all the same, with a problem.

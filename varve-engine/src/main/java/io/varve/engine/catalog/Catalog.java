@@ -2,8 +2,8 @@
 package io.varve.engine.catalog;
 
 /// The port of the catalog: the list of pools, and an index of what the images on external storage
-/// hold, with the journal of verbs under way on them. A virtual pool has books of its own, of which
-/// the catalog gets a copy.
+/// hold, with the journal of operations under way on them. A virtual pool has books of its own, of
+/// which the catalog gets a copy.
 ///
 /// **Guarantees.** A transaction is atomic, isolated from others (also of other processes), and
 /// durable when [#inTransaction] returns. Every update of a row names the version that it read; an

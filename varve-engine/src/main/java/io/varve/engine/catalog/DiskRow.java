@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /// A disk.
 ///
 /// @param family id that all disks and layers share which hang together through fast clones: what a
-///   verb locks
+///   operation locks
 /// @param size bytes that the guest sees
 /// @param activeLayer the layer that takes its writes
 /// @param computeParent internal id of the compute snapshot that it stands on, or null

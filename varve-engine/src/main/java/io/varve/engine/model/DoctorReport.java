@@ -30,9 +30,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
   public enum Kind {
     /// The file that makes a folder a pool is missing; the layers are there.
     POOL_FILE,
-    /// A verb was cut short and has not been finished or undone yet.
+    /// An operation was cut short and has not been finished or undone yet.
     JOURNAL,
-    /// A file that was never finished, and that no verb under way knows.
+    /// A file that was never finished, and that no operation under way knows.
     UNFINISHED,
     /// A file that is no layer.
     STRAY_FILE,

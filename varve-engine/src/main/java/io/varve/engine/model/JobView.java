@@ -5,7 +5,8 @@ import java.time.Instant;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// A job: work that a verb left to be done, such as moving data out of a layer whose name is gone.
+/// A job: work that an operation left to be done, such as moving data out of a layer whose name is
+/// gone.
 ///
 /// @param id of the job; commands take any unique beginning of it
 /// @param pool name of the pool that it works in

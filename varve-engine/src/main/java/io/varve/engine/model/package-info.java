@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What verbs take and return: enums, specs and views.
+/// What operations take and return: enums, specs and views.
 package io.varve.engine.model;

@@ -7,7 +7,8 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/// The rule that decides which verbs a pool has. A pure function: no clock, no store, no catalog.
+/// The rule that decides which operations a pool has. A pure function: no clock, no store, no
+/// catalog.
 ///
 /// | pool | votes | storage snapshot, fast clone | compute snapshot | full clone |
 /// |---|---|---|---|---|
@@ -20,7 +21,7 @@ import java.util.Map;
 /// they do not. Two hosts with two votes have no quorum: when they lose sight of each other,
 /// neither knows which of them may change the shared metadata. One host alone needs none.
 ///
-/// Listing, reverting and deleting what exists is never refused by this rule: there is no verb
+/// Listing, reverting and deleting what exists is never refused by this rule: there is no operation
 /// without its inverse.
 public final class CapabilityPolicy {
   private static final int ENOUGH_VOTES = 3;
@@ -28,7 +29,7 @@ public final class CapabilityPolicy {
 
   private CapabilityPolicy() {}
 
-  /// The verdict on each verb.
+  /// The verdict on each operation.
   ///
   /// @param hosts that share the pool; 0 means this host alone
   /// @param witnesses that are recorded
@@ -41,8 +42,8 @@ public final class CapabilityPolicy {
     return verdicts;
   }
 
-  /// The verdict on each verb for a shared pool. The rule is the same, but its hosts and witnesses
-  /// are the members of its cluster, and are added by joining it.
+  /// The verdict on each operation for a shared pool. The rule is the same, but its hosts and
+  /// witnesses are the members of its cluster, and are added by joining it.
   public static Map<Verb, Verdict> decideInCluster(
       QuorumProfile profile, int hosts, int witnesses) {
     Map<Verb, Verdict> verdicts = decide(PoolKind.VIRTUAL, profile, hosts, witnesses);
@@ -52,7 +53,7 @@ public final class CapabilityPolicy {
     return verdicts;
   }
 
-  /// The verdict on one verb.
+  /// The verdict on one operation.
   public static Verdict decide(
       Verb verb, PoolKind kind, QuorumProfile profile, int hosts, int witnesses) {
     if (hosts < 0 || witnesses < 0) {

@@ -74,6 +74,6 @@ public interface GuestHost {
   /// @param keepAs as [io.varve.engine.model.VmRevertSpec] has it
   void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs);
 
-  /// The files that the disks write to, once each verb that was cut short is finished.
+  /// The files that the disks write to, once each operation that was cut short is finished.
   List<Path> files(List<String> disks);
 }

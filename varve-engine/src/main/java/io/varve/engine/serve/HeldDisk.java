@@ -26,8 +26,8 @@ public interface HeldDisk extends AutoCloseable {
   /// The layer that the disk writes to.
   Path file();
 
-  /// Opens the layer that the disk is to write into next. The verb that made it has the lock of the
-  /// disk's family.
+  /// Opens the layer that the disk is to write into next. The operation that made it has the lock
+  /// of the disk's family.
   ///
   /// @param overlay an empty layer on [#file()]
   Next next(Path overlay, UUID layer) throws IOException;

@@ -7,7 +7,7 @@
 ///
 /// ```
 /// VmLink      one for each kind of address; found by ServiceLoader
-///   RunningVm one connection, held for one verb
+///   RunningVm one connection, held for one operation
 ///     InsideSnapshots  its orders for images that keep their snapshots inside
 /// ```
 package io.varve.engine.vm;

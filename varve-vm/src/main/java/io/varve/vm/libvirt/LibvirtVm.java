@@ -31,7 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// A domain of libvirt, for one verb.
+/// A domain of libvirt, for one operation.
 final class LibvirtVm implements RunningVm {
   private final Domain domain;
   private final Daemon daemon;

@@ -4,7 +4,7 @@
 ///
 /// ```
 /// LibvirtLink          finds the domain of an address (DomainAddress, DomainProcess)
-///   LibvirtVm          the port, for one verb
+///   LibvirtVm          the port, for one operation
 ///     Switch           into new layers while it runs (SnapshotXml)
 ///     Restart          on other layers
 ///     MemoryStart      from its memory

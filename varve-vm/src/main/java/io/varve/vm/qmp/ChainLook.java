@@ -95,7 +95,7 @@ final class ChainLook {
   }
 
   /// What Varve has added and put on a base, the bases that it has opened, and what the VM was
-  /// started with beneath those. A layer that a verb is about to use has no base yet.
+  /// started with beneath those. A layer that an operation is about to use has no base yet.
   private static Set<String> oldNodes(BlockNodes nodes) {
     Set<String> names = new LinkedHashSet<>();
     Set<String> beneath = new HashSet<>();

@@ -7,7 +7,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /// Keeps the program from ending, at Ctrl-C or SIGTERM, while a guest is frozen or stands: it would
-/// stay so. The verb goes on meanwhile, and is asked to be short.
+/// stay so. The operation goes on meanwhile, and is asked to be short.
 final class ExitDelay implements Closeable {
   private static volatile boolean asked;
 

@@ -4,8 +4,8 @@ package io.varve.vm.qmp;
 import io.varve.engine.vm.VmException;
 import java.util.Optional;
 
-/// What a verb that is cut short leaves to be done. It stands in the VM itself, as the name of a
-/// node without data, so that it is there exactly as long as the VM.
+/// What an operation that is cut short leaves to be done. It stands in the VM itself, as the name
+/// of a node without data, so that it is there exactly as long as the VM.
 enum Mark {
   /// A migration to a file is under way. The size of the node is the bandwidth that migrations had
   /// before.

@@ -123,7 +123,7 @@ final class Migration {
     end(bandwidth);
   }
 
-  /// As [#end()], for a verb that was cut short.
+  /// As [#end()], for an operation that was cut short.
   void end(long formerBandwidth) throws VmException {
     set("background-snapshot", false);
     monitor.ask("migrate-set-parameters", "max-bandwidth", formerBandwidth);

@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// Recovery goes forward where every file is there, and back where one is not, or a name was taken
 /// in between. Copies are deleted on the way back; moved files get back their names, headers and
 /// modes. In between a chain cannot be opened by either name: it fails, and never reads wrong.
-/// Where the disks have changed since the verb's end, recovery leaves them as they are.
+/// Where the disks have changed since the operation's end, recovery leaves them as they are.
 public final class AdoptDisks extends StepListOperation<AdoptPlan> {
   public AdoptDisks(Context context, Journal journal) {
     super("disk-adopt", AdoptPlan.class, context, journal);
@@ -237,7 +237,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
         plan.disks().stream().map(AdoptPlan.Disk::id).toList());
   }
 
-  /// Copies are not made anew while another verb waits for this to be over. Where not even the
+  /// Copies are not made anew while another operation waits for this to be over. Where not even the
   /// first file was marked, those in its place may be others by now.
   private static boolean canGoOn(PoolSite site, AdoptPlan plan) throws IOException {
     for (AdoptedFile file : plan.files()) {

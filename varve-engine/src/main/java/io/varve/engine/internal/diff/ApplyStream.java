@@ -176,7 +176,8 @@ public final class ApplyStream {
   /// The target; null if it must be created.
   private Resolver.@Nullable Found find(DiffHeader header) throws IOException {
     try {
-      // An interrupted verb on the disk is dealt with before anything is asked of it, and so is one
+      // An interrupted operation on the disk is dealt with before anything is asked of it, and so
+      // is one
       // that had received all of this already.
       String pool = target.pool();
       parts

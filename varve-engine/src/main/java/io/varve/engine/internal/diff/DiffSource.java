@@ -56,7 +56,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   }
 
   /// Opens both. What each reads stays as it is until this is closed: the files are locked against
-  /// every verb that would change them.
+  /// every operation that would change them.
   public static DiffSource open(
       EngineComponents parts, @Nullable DiskAddress fromAddress, DiskAddress toAddress) {
     State to = state(parts, toAddress);

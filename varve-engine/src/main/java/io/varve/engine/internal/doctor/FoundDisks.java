@@ -32,11 +32,11 @@ import org.jspecify.annotations.Nullable;
 
 /// Makes disks and snapshots of the layers that a scan found.
 ///
-/// Of several active layers of one disk the newest counts: a verb was cut short between laying the
-/// new one and dealing with the old one, and the journal that knew of it is lost. An overlay that
-/// was laid for a snapshot which then was not taken is left alone. An old active layer that a
-/// revert left behind becomes a snapshot, so that nothing is lost. A layer that a VM writes to now
-/// counts before an empty one.
+/// Of several active layers of one disk the newest counts: an operation was cut short between
+/// laying the new one and dealing with the old one, and the journal that knew of it is lost. An
+/// overlay that was laid for a snapshot which then was not taken is left alone. An old active layer
+/// that a revert left behind becomes a snapshot, so that nothing is lost. A layer that a VM writes
+/// to now counts before an empty one.
 final class FoundDisks {
   private static final String RECOVERED = "recovered-";
 
@@ -278,7 +278,7 @@ final class FoundDisks {
     return rows;
   }
 
-  /// The one active layer of a disk, after dealing with what an interrupted verb left.
+  /// The one active layer of a disk, after dealing with what an interrupted operation left.
   private @Nullable FoundLayer settleActive(List<FoundLayer> own) throws IOException {
     List<FoundLayer> active =
         own.stream()

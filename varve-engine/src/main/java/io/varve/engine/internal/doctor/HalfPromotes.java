@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// Finishes promotions of clones that were cut short when the catalog, and so the journal, was
 /// lost. A promotion gives the clone all layers of the other disk that it stands on, from the
 /// uppermost down. So a disk that stands on layers of its own, beneath layers of its clone, has not
-/// given away all yet: no verb leaves a tree like that.
+/// given away all yet: no operation leaves a tree like that.
 final class HalfPromotes {
   private final PoolScan scan;
   private final Map<UUID, FoundLayer> active = new HashMap<>();

@@ -22,8 +22,8 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// Families that a rescan leaves as the catalog has them: a verb on them was cut short, and cannot
-/// be finished or undone as long as a VM has their layers open, or does not answer. Only the
+/// Families that a rescan leaves as the catalog has them: an operation on them was cut short, and
+/// cannot be finished or undone as long as a VM has their layers open, or does not answer. Only the
 /// journal has which of the layers the VM was to write to, so that nobody may guess it from the
 /// files.
 final class LeftAlone {
@@ -35,7 +35,7 @@ final class LeftAlone {
   private final Set<UUID> layers = new HashSet<>();
 
   /// @param disks their names
-  /// @param why the verb could not be dealt with
+  /// @param why the operation could not be dealt with
   private record Family(List<String> disks, VarveException why) {
     String words() {
       return disks.size() == 1
@@ -73,7 +73,7 @@ final class LeftAlone {
         .collect(Collectors.toSet());
   }
 
-  /// @param failure why the verb could not be dealt with
+  /// @param failure why the operation could not be dealt with
   void add(CatalogTx tx, IntentRow row, VarveException failure) {
     List<DiskRow> own = tx.disksOfFamily(row.family());
     own.stream().map(DiskRow::id).forEach(disks::add);
@@ -82,7 +82,7 @@ final class LeftAlone {
     tx.layersOfFamily(row.family()).stream().map(LayerRow::id).forEach(layers::add);
   }
 
-  /// True if a VM has a layer open that the verb was about, or cannot be asked about it.
+  /// True if a VM has a layer open that the operation was about, or cannot be asked about it.
   static boolean isAlive(PoolSite site, IntentRow row, Exception failure) throws IOException {
     for (Throwable each = failure; each != null; each = each.getCause()) {
       if (each instanceof VmException && !(each instanceof VmGoneException)) {

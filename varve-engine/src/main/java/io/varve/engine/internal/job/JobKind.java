@@ -10,7 +10,7 @@ public interface JobKind {
   String name();
 
   /// Does the work, or what is left of it, and returns when all is done. Holds no lock of a family
-  /// but for the moments of [JobRun#alone], so that verbs and sessions go on beside it.
+  /// but for the moments of [JobRun#alone], so that operations and sessions go on beside it.
   ///
   /// @throws JobWaitException if it cannot go on now and should be tried again later; so it is for
   ///   an [io.varve.image.ImageInUseException]

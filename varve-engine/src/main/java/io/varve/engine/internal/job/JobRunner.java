@@ -284,8 +284,8 @@ public final class JobRunner {
                 : row);
   }
 
-  /// Asks the jobs that hold an active layer of a family to make room for a verb: each stops at its
-  /// next step, and the next run goes on with it. True if there are any.
+  /// Asks the jobs that hold an active layer of a family to make room for an operation: each stops
+  /// at its next step, and the next run goes on with it. True if there are any.
   boolean standAside(UUID pool, UUID family) {
     List<JobRow> running =
         context.read(tx -> tx.jobsOfFamily(pool, family)).stream()

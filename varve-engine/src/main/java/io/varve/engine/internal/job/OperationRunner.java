@@ -30,7 +30,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// How a verb begins: find the disk, lock its family, deal with what dead writers left.
+/// How an operation begins: find the disk, lock its family, deal with what dead writers left.
 public final class OperationRunner {
   private static final Duration STEP = Duration.ofMillis(20);
 
@@ -59,7 +59,7 @@ public final class OperationRunner {
     this.attached = new AttachmentGuard(context, writers);
   }
 
-  /// What a verb does under its lock.
+  /// What an operation does under its lock.
   @FunctionalInterface
   public interface OnDisk<T> {
     T run(Resolver.Found found) throws IOException;
@@ -71,7 +71,7 @@ public final class OperationRunner {
     T run() throws IOException;
   }
 
-  /// Runs a verb alone on the disk and on all that share layers with it.
+  /// Runs an operation alone on the disk and on all that share layers with it.
   public <T> T onDisk(DiskAddress address, OnDisk<T> verb) {
     return onDisk(address, false, verb);
   }
@@ -118,8 +118,8 @@ public final class OperationRunner {
     return Problems.guard(() -> EngineCall.asOneLook(body));
   }
 
-  /// As [#onDisk], for a verb after which a guest could not go on with the disk. A VM may have it
-  /// from Varve's own server, and wait for that.
+  /// As [#onDisk], for an operation after which a guest could not go on with the disk. A VM may
+  /// have it from Varve's own server, and wait for that.
   public <T> T onDiskOfNobody(DiskAddress address, OnDisk<T> verb) {
     return onDisk(
         address,
@@ -144,14 +144,15 @@ public final class OperationRunner {
     attached.requireNameUnused(found);
   }
 
-  /// What a verb does to several disks under the locks of all.
+  /// What an operation does to several disks under the locks of all.
   @FunctionalInterface
   public interface OnDisks<T> {
     T run(List<Resolver.Found> found) throws IOException;
   }
 
-  /// Runs a verb alone on these disks and on all that share layers with them. The locks are taken
-  /// in the order of the families' ids, so that two such verbs never wait for each other.
+  /// Runs an operation alone on these disks and on all that share layers with them. The locks are
+  /// taken in the order of the families' ids, so that two such operations never wait for each
+  /// other.
   public <T> T onDisks(List<DiskAddress> addresses, OnDisks<T> verb) {
     return onMigratingDisks(
         addresses,
@@ -235,7 +236,8 @@ public final class OperationRunner {
     return resolver.disk(address);
   }
 
-  /// As [#opening], for a caller that only looks: what dead writers left stays for the next verb.
+  /// As [#opening], for a caller that only looks: what dead writers left stays for the next
+  /// operation.
   public <T> T previewing(DiskAddress address, OnDisk<T> preview) {
     return opening(address, true, preview);
   }
@@ -279,7 +281,7 @@ public final class OperationRunner {
     return found.disk().family().equals(family) ? Optional.of(verb.run(found)) : Optional.empty();
   }
 
-  /// A job that fills the active layer in holds it as a VM would; it makes room for verbs and
+  /// A job that fills the active layer in holds it as a VM would; it makes room for operations and
   /// sessions within a moment.
   private <T> T withRoom(PoolSite site, UUID family, InFamily<T> verb) throws IOException {
     return withRoom(Map.of(family, site), verb);

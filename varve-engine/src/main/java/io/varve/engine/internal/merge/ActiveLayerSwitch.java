@@ -96,7 +96,7 @@ public final class ActiveLayerSwitch {
     verbs.onDisk(
         DiskAddress.disk(job.site().row().name(), disk.name()),
         found -> {
-          // Another verb may have had the lock first.
+          // Another operation may have had the lock first.
           if (runs(job).contains(run) && found.disk().activeLayer().equals(run.top().id())) {
             takeAndDelete(job, found, run.top());
           }

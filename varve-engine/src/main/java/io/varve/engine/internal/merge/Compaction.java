@@ -126,7 +126,7 @@ public final class Compaction {
   /// @param run to be merged; null to reclaim
   private record Found(Step step, @Nullable Run run) {}
 
-  /// Looks while no verb and no job changes the layers of the family.
+  /// Looks while no operation and no job changes the layers of the family.
   private List<Found> look(PoolSite site, UUID id, Mode mode, List<DeepDisk> deep)
       throws IOException {
     List<Found> found = new ArrayList<>();

@@ -236,7 +236,7 @@ public final class FlattenJob implements JobKind {
     new MergeRoom(context, job.site()).require("the flattening", cost);
     long rest = cost.movedBytes();
     job.plan(job.done() + rest, job.done());
-    // The row tells verbs and sessions which layer they would have to wait for.
+    // The row tells operations and sessions which layer they would have to wait for.
     job.save(job.args().with("run", run.top().id()).with("open", true));
     run.requireSeen();
     job.step("move");

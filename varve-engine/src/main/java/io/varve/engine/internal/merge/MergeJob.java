@@ -47,7 +47,7 @@ import java.util.concurrent.CancellationException;
 ///
 /// 1. Under the family's lock: plan anew, by the tree as it is; claim the layers.
 /// 2. Without it: move the data into the layer that stays. Sessions on the disk, snapshots of it
-///    and verbs on other layers go on beside this.
+///    and operations on other layers go on beside this.
 /// 3. Under the lock: [MergeCommit].
 ///
 /// Where Varve's own server writes to that node, [ActiveLayerSwitch] comes first.

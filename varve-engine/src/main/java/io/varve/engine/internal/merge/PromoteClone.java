@@ -32,8 +32,8 @@ import java.util.UUID;
 /// say that they are the clone's, from the uppermost down. No data moves, and both disks may be in
 /// use.
 ///
-/// Recovery goes on; a verb that failed is undone. Where the catalog was lost in the midst, the
-/// rescan finds the rest ([io.varve.engine.internal.doctor.HalfPromotes]).
+/// Recovery goes on; an operation that failed is undone. Where the catalog was lost in the midst,
+/// the rescan finds the rest ([io.varve.engine.internal.doctor.HalfPromotes]).
 public final class PromoteClone extends StepListOperation<PromoteClone.Promotion> {
   /// @param clone_ that gets layers
   /// @param layers that it gets from their owner

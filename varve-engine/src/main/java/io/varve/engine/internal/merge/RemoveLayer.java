@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Deletes a layer that nobody reads. Recovery goes on, unless the verb failed with the file still
-/// there, or the file is not the one any more that was to go.
+/// Deletes a layer that nobody reads. Recovery goes on, unless the operation failed with the file
+/// still there, or the file is not the one any more that was to go.
 public final class RemoveLayer extends StepListOperation<RemoveLayer.Removed> {
   /// @param snapshot whose name goes with it
   record Removed(UUID layer, @Nullable UUID snapshot) {}

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// One call of the engine, with all that it calls in turn on its thread: what need not be found out
 /// twice in it, and what its caller names.
 ///
-/// A VM whose monitor hangs costs seconds each time that it is asked, and a verb that was cut short
-/// on two disks asks more than once for each.
+/// A VM whose monitor hangs costs seconds each time that it is asked, and an operation that was cut
+/// short on two disks asks more than once for each.
 public final class EngineCall {
   private static final ScopedValue<EngineCall> NOW = ScopedValue.newInstance();
 
@@ -85,8 +85,8 @@ public final class EngineCall {
   }
 
   /// Runs what asks for many rows. Those that it has read count as read for a moment, as within one
-  /// transaction. A verb that has the locks of its disks loses nothing by that: no other program
-  /// changes the rows of these disks. One within another is part of that.
+  /// transaction. An operation that has the locks of its disks loses nothing by that: no other
+  /// program changes the rows of these disks. One within another is part of that.
   public static <T> T asOneLook(Problems.Body<T> body) throws IOException {
     if (LOOK.isBound()) {
       return body.run();
@@ -150,14 +150,14 @@ public final class EngineCall {
     now().silent.put(address, why);
   }
 
-  /// A verb was cut short, and could not be dealt with in this call.
+  /// An operation was cut short, and could not be dealt with in this call.
   ///
   /// @param subject the id of its disk, or the name of its VM
   public static void isUnfinished(Object subject, VarveException why) {
     now().unfinished.put(subject, why);
   }
 
-  /// What to tell of a disk or a VM on which a verb is not finished; null for any other.
+  /// What to tell of a disk or a VM on which an operation is not finished; null for any other.
   public static @Nullable String unfinished(Object subject) {
     VarveException why = now().unfinished.get(subject);
     return why == null
@@ -165,7 +165,7 @@ public final class EngineCall {
         : "an interrupted operation has not been completed yet: " + why.reason();
   }
 
-  /// What finishes that verb; null where nobody can tell.
+  /// What finishes that operation; null where nobody can tell.
   public static @Nullable String cure(Object subject) {
     VarveException why = now().unfinished.get(subject);
     return why == null || why.cure().isEmpty() ? null : why.cure();

@@ -69,7 +69,7 @@ public record PoolFile(
   /// Stands in a command where the name of the pool is not known.
   static final String UNKNOWN = "POOL";
 
-  /// The last one that was read. A verb reads the file of its pool many times.
+  /// The last one that was read. An operation reads the file of its pool many times.
   private static volatile @Nullable Known known;
 
   private record Known(Path file, String text, PoolFile content) {}

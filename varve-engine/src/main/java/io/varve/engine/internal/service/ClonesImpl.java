@@ -41,7 +41,7 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// The verbs that make disks from disks.
+/// The operations that make disks from disks.
 final class ClonesImpl implements Clones {
   private final EngineComponents parts;
   private final CopySource copies;

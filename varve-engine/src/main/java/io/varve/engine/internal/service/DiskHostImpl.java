@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Opens disks for the server.
 final class DiskHostImpl implements DiskHost {
-  /// Each waits as long as a verb waits for a lock.
+  /// Each waits as long as an operation waits for a lock.
   private static final int MOST_ATTEMPTS = 12;
 
   private final EngineComponents parts;

@@ -26,8 +26,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 
-/// Disks as they are now, for verbs that read them. A disk that a VM writes to is snapshotted
-/// beside the VM, and the verb reads the snapshot.
+/// Disks as they are now, for operations that read them. A disk that a VM writes to is snapshotted
+/// beside the VM, and the operation reads the snapshot.
 final class DiskMoments {
   private final EngineComponents parts;
   private final DiskSnapshots taking;

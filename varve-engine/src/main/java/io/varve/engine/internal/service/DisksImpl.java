@@ -56,7 +56,7 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The verbs on disks.
+/// The operations on disks.
 final class DisksImpl implements Disks {
   /// From so many disks on their files are looked at by several threads.
   private static final int MANY = 64;

@@ -39,7 +39,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// The verbs on jobs.
+/// The operations on jobs.
 public final class JobsImpl implements Jobs {
   private static final int SHORTEST_ID = 4;
   private static final Duration BETWEEN_TRIES = Duration.ofMillis(500);

@@ -55,7 +55,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
-/// The verbs on pools.
+/// The operations on pools.
 final class PoolsImpl implements Pools {
   private final EngineComponents parts;
   private final PoolViews views;

@@ -25,7 +25,8 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/// An open disk or snapshot. The image locks of its files keep verbs away that would change them.
+/// An open disk or snapshot. The image locks of its files keep operations away that would change
+/// them.
 final class Session implements DiskSession {
   private final Context context;
   private final UUID disk;

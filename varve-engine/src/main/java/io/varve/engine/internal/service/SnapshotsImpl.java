@@ -43,7 +43,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// The verbs on snapshots.
+/// The operations on snapshots.
 final class SnapshotsImpl implements Snapshots {
   private final EngineComponents parts;
   private final Graces graces;

@@ -20,7 +20,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Refuses verbs that need a disk alone, and names the VM that has it.
+/// Refuses operations that need a disk alone, and names the VM that has it.
 final class UsedDisks {
   private UsedDisks() {}
 

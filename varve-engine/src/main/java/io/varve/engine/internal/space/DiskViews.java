@@ -72,7 +72,7 @@ public final class DiskViews {
         .toList();
   }
 
-  /// Tells of a verb that was cut short and could not be dealt with for this look.
+  /// Tells of an operation that was cut short and could not be dealt with for this look.
   public static DiskView marked(DiskView disk) {
     String unfinished = EngineCall.unfinished(disk.id());
     return unfinished == null ? disk : disk.withProblem(unfinished);

@@ -49,7 +49,7 @@ public final class ComputeVerb extends StepListOperation<ComputeVerb.Change> {
   private static final String DELETE = "delete";
 
   /// @param internal id of the snapshot inside the image; null for one that is to be made
-  /// @param taken when that was; null also where an older Varve began the verb
+  /// @param taken when that was; null also where an older Varve began the operation
   record Change(
       UUID disk,
       String operation,
@@ -198,7 +198,7 @@ public final class ComputeVerb extends StepListOperation<ComputeVerb.Change> {
     });
   }
 
-  /// True if another image has taken the place of the disk's: the verb has done nothing in it.
+  /// True if another image has taken the place of the disk's: the operation has done nothing in it.
   private static boolean isAnother(Path file, Change it) throws IOException {
     return Files.exists(file) && !LayerFiles.isLayer(file, it.layer);
   }

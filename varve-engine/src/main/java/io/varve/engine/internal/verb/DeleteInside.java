@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /// waits until the VM is done, and deletes the snapshot if it is still there.
 public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> {
   /// @param internal id of the snapshot inside the image
-  /// @param taken when it was; null where an older Varve began the verb
+  /// @param taken when it was; null where an older Varve began the operation
   record Deleted(
       UUID disk,
       String file,

@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// A verb that gives a disk another layer to write to, and was cut short. After recovery the stored
-/// definitions of VMs that are off name that layer.
+/// An operation that gives a disk another layer to write to, and was cut short. After recovery the
+/// stored definitions of VMs that are off name that layer.
 public record FollowedVerb(JournaledOperation verb, Context context, Definitions definitions)
     implements JournaledOperation {
   @Override

@@ -28,8 +28,8 @@ final class ImageOwner {
   private final boolean quiesce;
   private final @Nullable String vm;
 
-  /// @param args of a verb, with the `file` and the id of its `layer`, and the `vm` that has it
-  ///   open; `quiesce` if the verb freezes the guest
+  /// @param args of an operation, with the `file` and the id of its `layer`, and the `vm` that has
+  ///   it open; `quiesce` if the operation freezes the guest
   ImageOwner(VmConnector runners, PoolSite site, Args args) {
     this.runners = runners;
     this.file = site.file(args.text("file"));
@@ -38,10 +38,10 @@ final class ImageOwner {
     this.vm = args.textOrNull("vm");
   }
 
-  /// Waits until nothing that an earlier verb has ordered is under way, and thaws a guest that a
-  /// dead one has frozen. True if a VM has loaded a snapshot.
+  /// Waits until nothing that an earlier operation has ordered is under way, and thaws a guest that
+  /// a dead one has frozen. True if a VM has loaded a snapshot.
   ///
-  /// @param crashed the verb's program died; what it left half done at rest is repaired
+  /// @param crashed the operation's program died; what it left half done at rest is repaired
   boolean settle(boolean crashed) throws IOException {
     boolean loaded = settleVm();
     try {

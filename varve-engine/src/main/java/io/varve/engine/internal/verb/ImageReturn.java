@@ -7,7 +7,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// How far an image came on its way back to a snapshot inside it, where the verb was cut short.
+/// How far an image came on its way back to a snapshot inside it, where the operation was cut
+/// short.
 enum ImageReturn {
   /// Nothing has changed the file.
   NOT_BEGUN,
@@ -19,7 +20,7 @@ enum ImageReturn {
   WORKED_WITH;
 
   /// @param snapshot its name
-  /// @param stamp of the file before the verb, see [LayerFiles#stamp]; null if nobody took it
+  /// @param stamp of the file before the operation, see [LayerFiles#stamp]; null if nobody took it
   static ImageReturn of(Path file, String snapshot, @Nullable String stamp) throws IOException {
     if (stamp == null || stamp.equals(LayerFiles.stamp(file))) {
       return NOT_BEGUN;

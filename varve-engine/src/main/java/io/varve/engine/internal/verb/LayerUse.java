@@ -18,13 +18,13 @@ import java.util.Collection;
 import java.util.List;
 import java.util.UUID;
 
-/// Whether a layer that an unfinished verb made has been used since. Then the verb had its end
-/// once, whatever the journal tells, and the layer is not recovery's to delete.
+/// Whether a layer that an unfinished operation made has been used since. Then the operation had
+/// its end once, whatever the journal tells, and the layer is not recovery's to delete.
 public final class LayerUse {
   private LayerUse() {}
 
-  /// True if a verb that made whole disks had its end: their layers were merged or deleted since,
-  /// or others were made for them.
+  /// True if an operation that made whole disks had its end: their layers were merged or deleted
+  /// since, or others were made for them.
   ///
   /// @param layers in the order in which they got their names
   public static boolean ofDisks(

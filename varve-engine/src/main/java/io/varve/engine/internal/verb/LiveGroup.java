@@ -34,9 +34,9 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The disks of a VM on which one verb is at work, of which some may be dealt with already. What
-/// each intent holds besides its own disk: `group`, all disks; `vm` and `device`; and, once it is
-/// clear whether the VM went along, `stamp` of the old layer as it was then.
+/// The disks of a VM on which one operation is at work, of which some may be dealt with already.
+/// What each intent holds besides its own disk: `group`, all disks; `vm` and `device`; and, once it
+/// is clear whether the VM went along, `stamp` of the old layer as it was then.
 final class LiveGroup {
   /// One disk: the layer that the VM wrote to, and the one that it is to write to.
   record Member(UUID pool, UUID old, UUID next) {
@@ -75,7 +75,7 @@ final class LiveGroup {
     this.args = steps.args();
   }
 
-  /// All disks of the verb, but those of a pool that was lost and forgotten since.
+  /// All disks of the operation, but those of a pool that was lost and forgotten since.
   List<Member> members() {
     return args.list("group").stream()
         .map(Member::decode)
@@ -102,7 +102,7 @@ final class LiveGroup {
     }
   }
 
-  /// Whether the VM went along with the verb, or all disks at rest did. The first one that is
+  /// Whether the VM went along with the operation, or all disks at rest did. The first one that is
   /// looked at decides for all.
   boolean switched(Steps.Condition question) throws IOException {
     return group.goesForward(
@@ -139,9 +139,9 @@ final class LiveGroup {
   }
 
   /// True if a VM has worked with the old layer of the disk of these args after it had switched:
-  /// one that was started by an old path. A verb that was killed while it froze the layer, and a VM
-  /// that closed it, have written to it too. So that alone tells nothing while the VM writes to the
-  /// next layer, or did so later.
+  /// one that was started by an old path. An operation that was killed while it froze the layer,
+  /// and a VM that closed it, have written to it too. So that alone tells nothing while the VM
+  /// writes to the next layer, or did so later.
   boolean isWorkedWith(PoolSite site) throws IOException {
     Path old = site.file(PoolSite.fileName(args.id("layer")));
     Path next = site.file(PoolSite.fileName(args.id("next")));
@@ -222,8 +222,8 @@ final class LiveGroup {
     return ServerAddress.is(program(runners));
   }
 
-  /// True if that was killed. The verb that meets this leaves its intent to the next server, which
-  /// has to find the layers as they were.
+  /// True if that was killed. The operation that meets this leaves its intent to the next server,
+  /// which has to find the layers as they were.
   boolean isServerGone(VmConnector runners) throws IOException {
     if (!isServed(runners) || !runners.writers().isGone(program(runners))) {
       return false;
@@ -297,7 +297,7 @@ final class LiveGroup {
   /// The VM closes what was prepared for it and is not in use, and its guest goes on.
   ///
   /// @param unused the layer, or null if the VM writes to it
-  /// @param thaw the verb was to freeze the guest
+  /// @param thaw the operation was to freeze the guest
   void letGo(VmConnector runners, @Nullable Path unused, boolean thaw) throws IOException {
     VmDisk disk = new VmDisk(args.text("device"), Path.of(""), true);
     letGo(

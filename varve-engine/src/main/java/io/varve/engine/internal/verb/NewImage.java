@@ -28,7 +28,7 @@ record NewImage(long size, List<InternalSnapshot> inside) {
     return new NewImage(layer.size(), layer.snapshots().list());
   }
 
-  /// The snapshot of that name, which a verb has made or found there.
+  /// The snapshot of that name, which an operation has made or found there.
   InternalSnapshot named(String name) {
     return inside.stream().filter(entry -> entry.name().equals(name)).findFirst().orElseThrow();
   }

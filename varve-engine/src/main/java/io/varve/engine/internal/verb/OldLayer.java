@@ -11,12 +11,12 @@ import java.nio.file.Path;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The layer that a disk wrote to before a verb gave it another. A VM that starts by an old path
-/// may work with it after a crash, and what it writes is not to be lost.
+/// The layer that a disk wrote to before an operation gave it another. A VM that starts by an old
+/// path may work with it after a crash, and what it writes is not to be lost.
 final class OldLayer {
   private OldLayer() {}
 
-  /// True if it was written to since, and no step of a verb has frozen it.
+  /// True if it was written to since, and no step of an operation has frozen it.
   ///
   /// @param stamp as the intent has it, null if it has none
   static boolean isWorkedWith(Path file, @Nullable String stamp) throws IOException {
@@ -28,7 +28,8 @@ final class OldLayer {
             .isPresent();
   }
 
-  /// As [#isWorkedWith], also after a step of the verb has frozen it: that stops no VM of root.
+  /// As [#isWorkedWith], also after a step of the operation has frozen it: that stops no VM of
+  /// root.
   static boolean isUsedSince(Path file, @Nullable String stamp) throws IOException {
     if (!Files.exists(file) || isWorkedWith(file, stamp)) {
       return Files.exists(file);

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /// New layers that have their own names. Their headers hold all that the catalog needs to know, so
-/// that a verb and its recovery note them alike.
+/// that an operation and its recovery note them alike.
 ///
 /// @param layers a base before what stands on it
 public record Published(List<One> layers) {
@@ -46,8 +46,8 @@ public record Published(List<One> layers) {
     boolean isKnown(UUID layer);
   }
 
-  /// True if all are there as the verb made them, and so is what they stand on. Where that is not
-  /// so, the verb had its end, and the disk has changed since.
+  /// True if all are there as the operation made them, and so is what they stand on. Where that is
+  /// not so, the operation had its end, and the disk has changed since.
   static boolean isWhole(Steps steps, List<UUID> ids, Outside outside) throws IOException {
     for (UUID id : ids) {
       if (!steps.exists(id)) {

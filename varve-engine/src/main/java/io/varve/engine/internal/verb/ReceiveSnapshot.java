@@ -39,10 +39,10 @@ import org.jspecify.annotations.Nullable;
 /// disk, beside what stands on that already; or the first layer of a new disk, with an empty
 /// overlay on it. The layer is filled and flushed under a temporary name, and gets its own last.
 ///
-/// The content may take hours to come, so until the end the verb holds a lock of its own only: no
-/// other verb waits for it, and the open base keeps away every program that would change that. Once
-/// the layer has its name, recovery notes it as the verb would have; before, nothing refers to the
-/// new files, and they go.
+/// The content may take hours to come, so until the end the operation holds a lock of its own only:
+/// no other operation waits for it, and the open base keeps away every program that would change
+/// that. Once the layer has its name, recovery notes it as the operation would have; before,
+/// nothing refers to the new files, and they go.
 public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Received> {
   /// @param active the layer that takes the writes of a new disk
   record Received(

@@ -112,7 +112,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     return Math.ceilDiv(Math.ceilDiv(size, tableCovers) * 8, cluster) * cluster;
   }
 
-  /// The file has the size, whatever the verb came to.
+  /// The file has the size, whatever the operation came to.
   @Override
   protected void list(Steps steps, Resized it) {
     steps.commit(() -> {

@@ -25,9 +25,9 @@ import java.util.UUID;
 
 /// Starts a VM that a revert has stopped or paused, where Varve was killed before it went on.
 ///
-/// The disks of such a VM are finished by the next verb on any disk that shares layers with them.
-/// That one may be a clone in another VM. Its caller does not expect this VM to start, so that a
-/// verb that means the disk or the VM does it.
+/// The disks of such a VM are finished by the next operation on any disk that shares layers with
+/// them. That one may be a clone in another VM. Its caller does not expect this VM to start, so
+/// that an operation that means the disk or the VM does it.
 public final class RestartLater extends StepListOperation<RestartLater.Start> {
   /// @param layer that the disk was reverted to, and that the VM gets as `device`
   record Start(UUID disk, UUID layer, String vm, String device) {}

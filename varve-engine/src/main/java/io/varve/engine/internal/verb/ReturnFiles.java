@@ -29,14 +29,16 @@ import org.jspecify.annotations.Nullable;
 /// 3. all disks go back, and each copy takes the place of its file
 ///
 /// A copy that is there has yet to take its place: recovery does that, and repeats nothing. Each
-/// intent of the verb names them all: `files`, their number, and `file-0` and so on, their places.
+/// intent of the operation names them all: `files`, their number, and `file-0` and so on, their
+/// places.
 public final class ReturnFiles {
   private static final String COPY = ".varve";
 
   /// Keeps what a VM has now beside its disks.
   public interface Keeping {
     /// @param state the id that it gets
-    /// @param disks what the verb is about to do to each; it names the snapshots that it belongs to
+    /// @param disks what the operation is about to do to each; it names the snapshots that it
+    ///   belongs to
     void keep(UUID state, List<Args> disks) throws IOException;
   }
 
@@ -107,7 +109,7 @@ public final class ReturnFiles {
     }
   }
 
-  /// None where an older Varve began the verb.
+  /// None where an older Varve began the operation.
   private static List<Path> places(Args args) {
     List<Path> places = new ArrayList<>();
     int count = args.textOrNull("files") == null ? 0 : (int) args.number("files");

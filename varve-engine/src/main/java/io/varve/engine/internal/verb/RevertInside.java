@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// Recovery goes forward once an image has changed. It leaves all as they are if a VM has worked
 /// with one of them since.
 public final class RevertInside extends StepListOperation<RevertInside.Reverted> {
-  /// @param stamp of the image before the verb
+  /// @param stamp of the image before the operation
   record Reverted(
       UUID disk, UUID group, String file, UUID layer, String name, @Nullable String stamp) {}
 

@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The VM changes disk by disk. Recovery asks it: if it has one of the overlays, it gets the others
 /// too; else the overlays go. A VM under libvirt is off between its old disks and the new ones, and
-/// any other stands. A verb that means it starts its guest ([RestartLater]). An old layer that a VM
-/// has worked with since stays the disk's.
+/// any other stands. An operation that means it starts its guest ([RestartLater]). An old layer
+/// that a VM has worked with since stays the disk's.
 public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   /// @param layer the same as `old`
   /// @param group all disks, as [LiveGroup] has them
@@ -240,7 +240,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   }
 
   /// True if the VM is off, can be started again, and nothing was written to its disks since: the
-  /// verb ended between stopping and starting it.
+  /// operation ended between stopping and starting it.
   private boolean wasStopped(LiveGroup group) throws IOException {
     for (LiveGroup.Member member : group.members()) {
       Path old = member.file(context, member.old());

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.Taken> {
   /// @param group all disks, as [LiveGroup] has them
   /// @param state what is kept beside them; null for nothing, and where an older Varve began the
-  ///   verb
+  ///   operation
   record Taken(
       UUID disk,
       UUID layer,
@@ -339,7 +339,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
           .step(null, () -> group.follow(runners))
           .step(null, () -> group.completeState(it.state))
           .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label))
-          // The verb may have died between the new mode and its flush.
+          // The operation may have died between the new mode and its flush.
           .step(null, () -> LayerFiles.freeze(old));
       atRest.end(steps, it.atRest(), () -> NewImage.of(next).size());
     } else {

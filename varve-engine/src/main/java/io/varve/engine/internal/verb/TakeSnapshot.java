@@ -42,14 +42,14 @@ import org.jspecify.annotations.Nullable;
 /// loses its write permission, and the side file learns of it.
 ///
 /// Recovery asks the old layer: if it says that it is the snapshot, and nobody wrote to it since,
-/// the verb is finished; else the overlay goes, and the layer takes writes as before.
+/// the operation is finished; else the overlay goes, and the layer takes writes as before.
 public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   /// From the making of the overlay to the change of the old layer's header it takes milliseconds.
   private static final Duration LONGEST_FREEZE = Duration.ofSeconds(5);
 
   /// @param layer that becomes the snapshot
   /// @param next that takes the writes from then on
-  /// @param group all disks of the verb as [LiveGroup] has them, null for one disk
+  /// @param group all disks of the operation as [LiveGroup] has them, null for one disk
   /// @param remark see [PendingRemark#encode]
   /// @param state the id of the VM state; null for one disk
   record Taken(
@@ -306,7 +306,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
     return ImageUse.of(file).written() || isWorkedWith(file, next, LONGEST_FREEZE);
   }
 
-  /// @param longest the verb itself lets the file be written to for that long
+  /// @param longest the operation itself lets the file be written to for that long
   static boolean isWorkedWith(Path file, Path next, Duration longest) throws IOException {
     return Files.exists(next)
         && Files.getLastModifiedTime(file)

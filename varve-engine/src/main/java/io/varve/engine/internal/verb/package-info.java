@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The journaled verbs on disks and snapshots, a class each.
+/// The journaled operations on disks and snapshots, a class each.
 package io.varve.engine.internal.verb;

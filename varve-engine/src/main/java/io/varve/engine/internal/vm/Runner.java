@@ -3,7 +3,7 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.vm.RunningVm;
 
-/// A VM of the book that was reached, for one verb.
+/// A VM of the book that was reached, for one operation.
 ///
 /// @param name as the book has it
 public record Runner(String name, RunningVm vm) implements AutoCloseable {

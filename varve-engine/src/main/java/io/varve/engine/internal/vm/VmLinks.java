@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.stream.Stream;
 
-/// The drivers at hand; looked for when a verb first needs one.
+/// The drivers at hand; looked for when an operation first needs one.
 public final class VmLinks {
   private VmLinks() {}
 
