@@ -20,7 +20,9 @@ import tools.jackson.databind.node.ObjectNode;
 /// that the document does not declare is an error.
 public final class OpenApiValidator {
   /// Routes that answer without being published.
-  private static final Pattern UNPUBLISHED = Pattern.compile("/metrics|/api/v1/open-disks.*");
+  private static final Pattern UNPUBLISHED =
+      Pattern.compile(
+          "/metrics|/api/v1/(open-disks|migration-steps/|peer/|cluster/store|cluster/mark).*");
 
   private static final SchemaRegistry REGISTRY =
       SchemaRegistry.withDefaultDialect(

@@ -27,6 +27,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
@@ -129,6 +130,12 @@ class RolesTest extends ApiTest {
     if (field.getType().isEnum()) {
       return ApiJson.tree(field.getType().getEnumConstants()[0]).asString();
     }
+    if (field.getType() == UUID.class) {
+      return new UUID(1, 1).toString();
+    }
+    if (field.getType() == long.class || field.getType() == int.class) {
+      return "512";
+    }
     return switch (field.getName()) {
       case "pool" -> target.pool();
       case "disk", "vm" -> target.disk();
@@ -160,10 +167,23 @@ class RolesTest extends ApiTest {
       } else if (!RecordFields.isOptional(field)
           || (TARGETS.contains(name) && !anyPool)
           || (operation.requestType() == MapChanges.class && name.equals("snapshot"))) {
-        fields.put(RecordFields.name(field), sample(field, target));
+        put(fields, field, target);
       }
     }
     return RequestCodec.encode(operation, RequestCodec.decode(operation, path, fields));
+  }
+
+  private void put(ObjectNode fields, RecordComponent field, Target target) {
+    if (!field.getType().isRecord()) {
+      fields.put(RecordFields.name(field), sample(field, target));
+      return;
+    }
+    ObjectNode nested = fields.putObject(RecordFields.name(field));
+    for (RecordComponent inner : field.getType().getRecordComponents()) {
+      if (!RecordFields.isOptional(inner)) {
+        put(nested, inner, target);
+      }
+    }
   }
 
   private Http.Answer send(Http caller, Operation<?, ?> operation, Target target)
