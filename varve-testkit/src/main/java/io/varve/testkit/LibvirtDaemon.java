@@ -33,7 +33,7 @@ public final class LibvirtDaemon implements Closeable {
   private static final boolean ROOT = "root".equals(System.getProperty("user.name"));
 
   /// The socket of a guest's agent has the longest name below the folder; sockets have 107 bytes.
-  private static final int LONGEST_FOLDER = 107 - 72;
+  private static final int LONGEST_FOLDER = 107 - 83;
 
   private final Path folder;
   private Process process;
@@ -49,7 +49,7 @@ public final class LibvirtDaemon implements Closeable {
     require("libvirtd");
     require("virsh");
     Path guest = QemuGuest.requireFolder();
-    Path folder = Files.createTempDirectory("lv");
+    Path folder = createFolder();
     if (folder.toString().length() > LONGEST_FOLDER) {
       Files.delete(folder);
       throw new AssertionError(folder + " is too long for the names of sockets");
@@ -81,6 +81,13 @@ public final class LibvirtDaemon implements Closeable {
       }
     }
     return new LibvirtDaemon(folder);
+  }
+
+  /// The name of a temporary directory has up to 20 digits, which the sockets cannot spare.
+  private static Path createFolder() throws IOException {
+    Path temporary = Files.createTempDirectory("lv");
+    String name = "lv" + UUID.randomUUID().toString().substring(0, 8);
+    return Files.move(temporary, temporary.resolveSibling(name));
   }
 
   private static Optional<Path> find(String program) {
