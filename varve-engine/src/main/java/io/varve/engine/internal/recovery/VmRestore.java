@@ -2,7 +2,6 @@
 package io.varve.engine.internal.recovery;
 
 import io.varve.engine.AlreadyExistsException;
-import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskData;
 import io.varve.engine.DiskSession;
@@ -50,6 +49,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -265,7 +265,7 @@ final class VmRestore implements OverlaySwitch.Host {
                   }
                   Waits.pause(context.config(), WATCH);
                 }
-              } catch (CancelledException _) {
+              } catch (CancellationException _) {
                 // The copy has ended.
               }
             });
