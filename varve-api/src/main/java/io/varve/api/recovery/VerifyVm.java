@@ -10,7 +10,8 @@ public record VerifyVm(
     @Doc("A registered VM, or the name that a replica's VM has on its own host.") String vm,
     @Doc("The pool that has the snapshot; needed if several pools have the VM.")
         @Nullable String pool,
-    @Doc("The snapshot; the newest one by default.") @Nullable String snapshot,
+    @Doc("The snapshot; by default the newest one of the current branch.")
+        @Nullable String snapshot,
     @Doc("A regular expression to wait for on the serial console, instead of the guest agent.")
         @Nullable String pattern,
     @Doc("How long to wait, such as `90s`; 5 minutes by default.") @Nullable String timeout,

@@ -47,7 +47,7 @@ final class VmVerify extends Action {
   @Parameters(
       arity = "0..1",
       paramLabel = "[POOL/]VM[@SNAP]",
-      description = "the newest snapshot unless one is given")
+      description = "default: the current branch's newest snapshot")
   @Nullable String source;
 
   @Option(

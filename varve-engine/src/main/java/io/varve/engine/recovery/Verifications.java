@@ -66,7 +66,7 @@ public interface Verifications {
   /// Boots a temporary clone without a network, and records the result. A guest that does not boot
   /// is a result, not an exception.
   ///
-  /// @param snapshot null for the newest one
+  /// @param snapshot null for the newest one of the current branch
   Outcome verify(Spec spec, @Nullable String snapshot);
 
   /// The results in all pools, oldest first.

@@ -106,6 +106,9 @@ class VmRestoreIT {
         .doesNotContain("no-reboot");
     assertThat(bed.virsh("domuuid", "old")).isNotEqualTo(bed.virsh("domuuid", "web"));
     assertThat(varve.ok("vm", "show", "old").out()).contains("@one", "@two");
+    assertThat(varve.run("vm", "verify", "old", "--timeout", "1s").out())
+        .as("@two is newer, but not on the current branch")
+        .startsWith("old@one");
     assertThat(varve.run(restore("vault/web", "old")).err()).contains("already exists", "--as");
 
     varve.ok(restore("vault/web", "trusted", "--trust-definition"));

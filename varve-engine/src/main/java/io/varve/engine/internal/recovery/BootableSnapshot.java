@@ -13,6 +13,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
@@ -33,11 +34,18 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
     return disks.getFirst().disk().site();
   }
 
+  /// Whether its first disk is backed by it, as opposed to a branch that a revert abandoned.
+  private boolean isOnCurrentBranch(CatalogTx tx) {
+    Member first = disks.getFirst();
+    return Layers.chain(tx, Layers.require(tx, first.disk.disk().activeLayer())).stream()
+        .anyMatch(layer -> layer.id().equals(first.snapshot.layer()));
+  }
+
   /// Finds a snapshot of a registered VM by the VM's disks, and that of any other VM, such as a
   /// replica, by the name that the snapshot recorded.
   ///
   /// @param registered the addresses of the VM's disks; empty unless it is registered
-  /// @param name null for the newest
+  /// @param name null for the newest of the current branch, which a restore would use
   static BootableSnapshot find(
       Context context, Verifications.Spec spec, List<String> registered, @Nullable String name)
       throws IOException {
@@ -63,7 +71,9 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
     }
     return all.stream()
         .filter(each -> name == null || each.name.equals(name))
-        .max(Comparator.comparingLong(each -> each.state.record().takenMillis()))
+        .max(
+            Comparator.comparing((BootableSnapshot each) -> context.read(each::isOnCurrentBranch))
+                .thenComparingLong(each -> each.state.record().takenMillis()))
         .orElseThrow(() ->
             new NotFoundException(
                 ProblemCode.SNAPSHOT_NOT_FOUND,
