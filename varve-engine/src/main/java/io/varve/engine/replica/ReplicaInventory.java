@@ -18,6 +18,12 @@ public record ReplicaInventory(List<ReplicaDisk> disks, List<ReplicaState> state
     return disks.stream().filter(each -> vm.equals(each.vm())).toList();
   }
 
+  /// True if a replica's current snapshot is not listed, because its file is damaged or missing.
+  public boolean isCurrentUnreadable(ReplicaDisk disk) {
+    return disk.current() != null
+        && disks.stream().allMatch(each -> each.snapshot(disk.current()).isEmpty());
+  }
+
   public Optional<ReplicaState> stateOf(UUID snapshot) {
     return states.stream().filter(state -> state.contains(snapshot)).findFirst();
   }

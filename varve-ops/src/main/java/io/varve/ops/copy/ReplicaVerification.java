@@ -10,6 +10,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.replica.ReplicaDisk;
+import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.Replicas;
@@ -67,14 +68,18 @@ final class ReplicaVerification {
     List<DiskAddress> addresses = disks.stream().map(DiskAddress::parseDisk).toList();
     try (ReplicaReader here = Replicas.of(context.varve()).openDisks(addresses);
         ReplicaReader there = ReplicaLinks.read(context, to, true)) {
+      ReplicaInventory inventory = there.list();
       List<ReplicaDisk> replicas =
-          there.list().disks().stream()
+          inventory.disks().stream()
               .filter(each -> to.disk() == null || each.name().equals(to.disk()))
               .toList();
       for (ReplicaDisk disk : here.list().disks()) {
         List<Pair> pairs = pairs(disk, replicas, to);
         if (pairs.isEmpty()) {
           failed(disk.name(), to, null, "the replica has none of its snapshots");
+        }
+        if (pairs.stream().map(Pair::replica).distinct().anyMatch(inventory::isCurrentUnreadable)) {
+          failed(disk.name(), to, null, "the replica's current snapshot cannot be read");
         }
         for (Pair pair : request.all() || pairs.isEmpty() ? pairs : List.of(pairs.getLast())) {
           compare(here, disk.name(), there, to, pair);
@@ -87,7 +92,7 @@ final class ReplicaVerification {
     }
   }
 
-  private record Pair(ReplicaSnapshot own, String replica, UUID copy) {}
+  private record Pair(ReplicaSnapshot own, ReplicaDisk replica, UUID copy) {}
 
   /// Oldest first.
   private static List<Pair> pairs(ReplicaDisk disk, List<ReplicaDisk> replicas, Destination to) {
@@ -104,7 +109,7 @@ final class ReplicaVerification {
       for (ReplicaSnapshot copy : replica.snapshots()) {
         ReplicaSnapshot match = own.getOrDefault(copy.origin(), own.get(copy.id()));
         if (match != null) {
-          pairs.add(new Pair(match, replica.name(), copy.id()));
+          pairs.add(new Pair(match, replica, copy.id()));
         }
       }
     }
@@ -115,7 +120,7 @@ final class ReplicaVerification {
   private void compare(
       ReplicaReader here, String disk, ReplicaReader there, Destination to, Pair pair) {
     try (SnapshotContent own = here.open(disk, pair.own.id());
-        SnapshotContent copy = there.open(pair.replica, pair.copy)) {
+        SnapshotContent copy = there.open(pair.replica.name(), pair.copy)) {
       // A remote host reads at the same time.
       CompletableFuture<String> remote =
           to.host() == null

@@ -52,9 +52,24 @@ public record RestoreRow(String vm, UUID snapshot, List<String> disks, boolean p
         });
   }
 
+  /// @throws BusyException if a restore has claimed that disk name
+  public static void requireUnclaimed(Context context, UUID pool, String disk) {
+    of(context, pool, disk)
+        .ifPresent(row -> {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "the unfinished restore of VM '%s' needs the name '%s'".formatted(row.vm, disk),
+              "Use another name, or discard the restore: varve vm restore --abort " + row.vm);
+        });
+  }
+
   private static Optional<RestoreRow> of(Context context, DiskRow disk) {
-    return context.read(tx -> ROWS.in(tx, disk.pool()).list()).stream()
-        .filter(row -> row.disks.contains(disk.name()))
+    return of(context, disk.pool(), disk.name());
+  }
+
+  private static Optional<RestoreRow> of(Context context, UUID pool, String disk) {
+    return context.read(tx -> ROWS.in(tx, pool).list()).stream()
+        .filter(row -> row.disks.contains(disk))
         .findFirst();
   }
 }

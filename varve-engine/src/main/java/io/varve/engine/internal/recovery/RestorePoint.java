@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.recovery;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -43,6 +44,15 @@ record RestorePoint(
             (resumed == null || each.id().equals(resumed))
                 && (spec.snapshot() == null || each.name().equals(spec.snapshot()));
     boolean named = resumed != null || spec.snapshot() != null;
+    for (ReplicaDisk disk : disks) {
+      if (!named && inventory.isCurrentUnreadable(disk)) {
+        throw new DamagedException(
+            ProblemCode.CORRUPT_IMAGE,
+            "the current snapshot of the replica '%s' cannot be read".formatted(disk.name()),
+            ("Run varve scrub on the backup host, or name an older snapshot. " + newest(disk))
+                .strip());
+      }
+    }
     List<ReplicaSnapshot> candidates =
         disks.stream()
             .flatMap(disk -> named ? disk.snapshots().stream() : currentBranch(disk).stream())
@@ -189,18 +199,18 @@ record RestorePoint(
               + " --abort "
               + spec.name());
     }
-    List<String> names =
-        disks.getFirst().snapshots().reversed().stream().map(each -> "@" + each.name()).toList();
     return new NotFoundException(
         ProblemCode.SNAPSHOT_NOT_FOUND,
         "the replica '%s' has no snapshot%s"
             .formatted(
                 disks.getFirst().name(),
                 spec.snapshot() == null ? "" : " '" + spec.snapshot() + "'"),
-        names.isEmpty()
-            ? ""
-            : "Its newest snapshots are "
-                + String.join(", ", names.subList(0, Math.min(10, names.size())))
-                + ".");
+        newest(disks.getFirst()));
+  }
+
+  private static String newest(ReplicaDisk disk) {
+    List<String> names =
+        disk.snapshots().reversed().stream().limit(10).map(each -> "@" + each.name()).toList();
+    return names.isEmpty() ? "" : "Its newest snapshots are " + String.join(", ", names) + ".";
   }
 }

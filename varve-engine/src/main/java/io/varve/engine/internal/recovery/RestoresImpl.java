@@ -19,6 +19,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.vm.VmLinks;
 import io.varve.engine.recovery.Restores;
@@ -200,8 +201,8 @@ public final class RestoresImpl implements Restores {
     RestoreOverlays overlays = new RestoreOverlays(site, row.vm());
     List<DiskAddress> disks =
         row.disks().stream()
-            .filter(name -> context.read(tx -> tx.disk(site.row().id(), name)).isPresent())
             .map(name -> DiskAddress.disk(site.row().name(), name))
+            .filter(disk -> TreeFetch.isFetched(parts, disk, row.disks()))
             .toList();
     if (spec != null && spec.mode() != Mode.DISKS_ONLY) {
       undefine(

@@ -201,11 +201,17 @@ final class LocalReader implements ReplicaReader {
     }
     ReplicaRow row = source.row;
     SourceId sender = row == null ? null : row.source();
+    UUID base = row == null ? null : row.base();
+    // An unreadable base stays current, so that no peer mistakes its parent for the newest state.
+    boolean exists =
+        listed.contains(base)
+            || context.read(tx -> tx.snapshots(source.found.disk().id())).stream()
+                .anyMatch(each -> each.id().equals(base));
     return new ReplicaDisk(
         source.name,
         sender == null ? null : sender.disk(),
         row == null ? null : row.vm(),
-        row != null && listed.contains(row.base()) ? row.base() : current,
+        exists ? base : current,
         TreeFetch.parentsFirst(snapshots));
   }
 

@@ -72,6 +72,16 @@ public final class TreeFetch {
     return ordered;
   }
 
+  /// True if a disk exists and a fetch into these names can have created it. Another disk may have
+  /// taken a name that an interrupted fetch had not reached.
+  public static boolean isFetched(EngineComponents parts, DiskAddress disk, List<String> names) {
+    Replica found = Replica.find(parts, disk);
+    return found != null
+        && found.row() == null
+        && found.received().values().stream()
+            .anyMatch(snapshot -> names.contains(found.addressOf(snapshot).disk()));
+  }
+
   /// A disk to copy.
   private record Target(ReplicaDisk from, DiskAddress to) {}
 

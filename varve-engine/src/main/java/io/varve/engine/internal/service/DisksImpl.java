@@ -13,6 +13,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.doctor.Holds;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
@@ -288,6 +289,8 @@ final class DisksImpl implements Disks {
             found -> {
               parts.cloneLinked().requireFree(found.site(), List.of(newName));
               parts.verbs().requireNameUnused(found);
+              RestoreRow.requireComplete(parts.context(), found.disk());
+              RestoreRow.requireUnclaimed(parts.context(), found.disk().pool(), newName);
               parts.rename().rename(found, newName);
               return parts.diskViews().of(parts.resolver().again(found.disk().id(), disk));
             });

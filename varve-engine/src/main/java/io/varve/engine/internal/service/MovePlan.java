@@ -10,6 +10,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -241,6 +242,8 @@ final class MovePlan {
 
   private Relocation.Disk check(DiskRow disk) throws IOException {
     parts.verbs().requireNameUnused(new Resolver.Found(from, disk));
+    RestoreRow.requireComplete(context, disk);
+    RestoreRow.requireUnclaimed(context, to.row().id(), disk.name());
     if (ExportConfig.read(context.config().home()).words().contains(address(disk))) {
       throw served(address(disk), "varve detach " + address(disk));
     }

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.recovery;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.VerifyReplicas;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreRequest;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.relocate.MoveDisk;
+import io.varve.api.relocate.RelocateOperations;
+import io.varve.api.scrub.Scrub;
+import io.varve.api.scrub.ScrubOperations;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.ops.OpsBed;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DamagedReplicaTest {
+  private static final String HEADER = "QFI";
+  private static final String DATA = "\7".repeat(512);
+
+  @TempDir Path folder;
+  private OpsBed bed;
+
+  @BeforeEach
+  void replicate() throws IOException {
+    bed = new OpsBed(folder);
+    bed.pool("main", "shop");
+    bed.pool("usb");
+    bed.pool("new");
+    long offset = 0;
+    for (String name : List.of("first", "second")) {
+      bed.write("main/shop", offset, 1 << 16);
+      bed.varve().snapshots().create(DiskAddress.parse("main/shop"), name, SnapshotKindChoice.AUTO);
+      offset += 1 << 20;
+    }
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+  }
+
+  private void damage(String snapshot, String content) throws IOException {
+    Path file = bed.varve().snapshots().show(DiskAddress.parse("usb/shop@" + snapshot)).file();
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[new String(bytes, StandardCharsets.ISO_8859_1).indexOf(content)] = 8;
+    assertThat(file.toFile().setWritable(true)).isTrue();
+    Files.write(file, bytes);
+  }
+
+  private void restore(@Nullable String snapshot) {
+    bed.call(
+        RestoreOperations.RESTORE,
+        new RestoreVm(
+            "usb/shop", snapshot, "new", null, null, false, false, true, false, false, false));
+  }
+
+  private void failRestoreAt(String snapshot) throws IOException {
+    Scrub scrub = new Scrub("usb", null, "0", false, false, null);
+    bed.call(ScrubOperations.SCRUB, scrub);
+    damage(snapshot, DATA);
+    bed.call(ScrubOperations.SCRUB, scrub);
+    assertThatThrownBy(() -> restore(null)).hasMessageContaining("is damaged");
+  }
+
+  private void move(String from, String to) {
+    bed.call(RelocateOperations.MOVE_DISK, new MoveDisk(from, "shop", to, false, false));
+  }
+
+  private void rename(String disk, String name) {
+    bed.varve().disks().rename(DiskAddress.parse(disk), name);
+  }
+
+  @Test
+  void verifyFailsIfTheCurrentSnapshotIsUnreadable() throws IOException {
+    damage("second", HEADER);
+    assertThat(bed.call(CopyOperations.VERIFY, new VerifyReplicas("main/shop", null, false)).ok())
+        .isFalse();
+  }
+
+  @Test
+  void anOlderSnapshotIsRestoredOnlyOnRequest() throws IOException {
+    damage("second", HEADER);
+    assertThatThrownBy(() -> restore(null)).hasMessageContaining("cannot be read");
+    restore("first");
+    assertThat(bed.varve().snapshots().list(DiskAddress.parse("new/shop"))).hasSize(1);
+  }
+
+  @Test
+  void abortKeepsADiskThatTheRestoreDidNotCreate() throws IOException {
+    failRestoreAt("first");
+    bed.varve().disks().create("new", "other", DiskSpec.of(1 << 20));
+    assertThatThrownBy(() -> rename("new/other", "shop")).hasMessageContaining("needs the name");
+    assertThatThrownBy(() -> move("main", "new")).hasMessageContaining("needs the name");
+    bed.varve().disks().create("new", "shop", DiskSpec.of(1 << 20));
+    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop"));
+    assertThat(bed.varve().disks().list("new")).hasSize(2);
+  }
+
+  @Test
+  void anIncompleteDiskKeepsItsNameUntilAbortDeletesIt() throws IOException {
+    failRestoreAt("second");
+    bed.pool("spare");
+    assertThatThrownBy(() -> rename("new/shop", "other")).hasMessageContaining("is incomplete");
+    assertThatThrownBy(() -> move("new", "spare")).hasMessageContaining("is incomplete");
+    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop"));
+    assertThat(bed.varve().disks().list("new")).isEmpty();
+  }
+}
