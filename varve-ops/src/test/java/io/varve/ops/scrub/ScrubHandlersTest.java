@@ -114,6 +114,20 @@ class ScrubHandlersTest {
   }
 
   @Test
+  void aSnapshotWithADamagedSizeIsNotSent() throws IOException {
+    assertThat(scrub(true).ok()).isTrue();
+    byte[] bytes = Files.readAllBytes(layer);
+    ByteBuffer.wrap(bytes).putLong(24, 12 << 20);
+    assertThat(layer.toFile().setWritable(true)).isTrue();
+    Files.write(layer, bytes);
+    assertThat(scrub(false).ok()).isFalse();
+    bed.pool("second");
+    assertThatThrownBy(() -> send("second")).hasMessageContaining("its header has the size");
+    assertThat(scrub(true).ok()).isTrue();
+    send("second");
+  }
+
+  @Test
   void aReplicaWithKnownDamageIsNotRead() throws IOException {
     bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, false, null));
     damage(bed.varve().snapshots().show(DiskAddress.parse("usb/shop@good")).file());

@@ -8,11 +8,13 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.NodeRole;
+import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -102,6 +104,7 @@ public final class KnownDamage {
   /// @param base null if all of `top` is sent
   /// @throws DamagedException if it does
   public void requireNone(PoolSite site, UUID top, @Nullable UUID base) throws IOException {
+    requireRecordedSize(site, top);
     if (in(site, top).isEmpty()) {
       return;
     }
@@ -128,6 +131,21 @@ public final class KnownDamage {
       }
     }
     requireNone(site, top, sent);
+  }
+
+  /// A header with too large a size damages no block, but the replica would keep that size.
+  private void requireRecordedSize(PoolSite site, UUID top) throws IOException {
+    for (LayerRow layer : layers(site).keySet()) {
+      if (layer.id().equals(top)) {
+        try (Qcow2Layer open = LayerFiles.openToLook(site.file(layer))) {
+          if (open.size() != new ChecksumFiles(site).header(top).size()) {
+            throw refusal(site, layer);
+          }
+        } catch (ChecksumFiles.Invalid _) {
+          // Damaged checksums are no reason to stop the backups.
+        }
+      }
+    }
   }
 
   DamagedException refusal(PoolSite site, LayerRow layer) throws IOException {
