@@ -46,7 +46,7 @@ test("finds bit rot, repairs it from a replica, and moves the disk", async ({ pa
   await button(page, "Show the plan").click();
   await expect(page.getByRole("dialog")).toContainText("main/web becomes fast/web");
   await submit(page);
-  await expect(page.getByRole("heading", { name: "fast/web" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "fast/web", exact: true })).toBeVisible();
 
   const marker = join(site.folder, "hook-ran");
   await page.goto(new URL("/settings/hooks", page.url()).href);
