@@ -26,8 +26,8 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve copy send shop usb",
-      "  varve copy verify shop",
-      "  varve copy verify shop usb --all"
+      "  varve copy verify main/shop",
+      "  varve copy verify main/shop usb --all"
     })
 final class CopyVerify extends Action {
   @Parameters(index = "0", paramLabel = "SOURCE", description = "a disk, pool or VM")

@@ -158,7 +158,8 @@ final class VmGroup {
           list,
           table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
           name == null
-              ? "no VMs yet: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN"
+              ? "no VMs yet: varve vm adopt DOMAIN, or for plain QEMU: varve vm add NAME --qmp"
+                  + " SOCKET"
               : "nothing matches '" + name + "'");
     }
 

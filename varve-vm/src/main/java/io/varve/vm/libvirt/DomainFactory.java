@@ -200,7 +200,8 @@ final class DomainFactory implements VmFactory {
     if (existing.isPresent() && !vm.replace()) {
       throw new VmException(
           "libvirt already has a domain '" + address.domain() + "'",
-          "Choose another name, or remove it: " + address.virsh("undefine --nvram"));
+          "Restore it under another name with --as, or remove it: "
+              + address.virsh("undefine --nvram"));
     }
     DomainBuilder builder = new DomainBuilder(vm);
     String name = existing.map(Existing::name).orElse(address.domain());
