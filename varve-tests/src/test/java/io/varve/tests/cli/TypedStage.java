@@ -24,7 +24,7 @@ final class TypedStage implements AutoCloseable {
   /// What a VM or a host of its own, or much time, would take: tests of those verbs do that.
   private static final Pattern ELSEWHERE =
       Pattern.compile(
-          "varve (demo|console|pool (un)?share|cluster (?!status)|host|vm"
+          "varve (demo|console|copy serve|pool (un)?share|cluster (?!status)|host|vm"
               + " (add|verify|restore|adopt|migrate|release|resume)|\\w+ (receive|send"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|--undefine)).*");
 
