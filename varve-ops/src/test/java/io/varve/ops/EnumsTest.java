@@ -18,6 +18,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.image.qcow2.check.CheckReport;
 import java.util.Arrays;
+import java.util.EnumSet;
 import org.junit.jupiter.api.Test;
 
 /// A constant that the engine gains must be added to the API, or its conversion fails at run time.
@@ -37,7 +38,10 @@ class EnumsTest {
     assertSameConstants(io.varve.engine.model.UpkeepEvent.Kind.values(), UpkeepEventKind.values());
     assertSameConstants(ScheduleSubject.Kind.values(), ScheduleScope.values());
     assertSameConstants(VmCloneChange.Kind.values(), DefinitionChangeKind.values());
-    assertSameConstants(DoctorReport.Kind.values(), FindingKind.values());
+    // The engine does not know the cluster.
+    assertSameConstants(
+        DoctorReport.Kind.values(),
+        EnumSet.complementOf(EnumSet.of(FindingKind.CLUSTER)).toArray(FindingKind[]::new));
     assertSameConstants(CheckReport.Verdict.values(), CheckVerdict.values());
   }
 }

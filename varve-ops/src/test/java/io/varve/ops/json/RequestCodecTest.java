@@ -85,7 +85,6 @@ class RequestCodecTest {
     Remove request = new Remove(null, "a b", "1G", false, Speed.SLOW, null, List.of("x&", "y"));
 
     assertThat(RequestCodec.encode(PREVIEW, request).target())
-        .isEqualTo(
-            "/pools/-/disks/a%20b?size=1G&force=false&speed=slow&also=x%26&also=y&dryRun=true");
+        .isEqualTo("/pools/-/disks/a%20b?size=1G&speed=slow&also=x%26&also=y&dryRun=true");
   }
 }
