@@ -67,9 +67,7 @@ class LibvirtMemoryIT {
       assertThat(Files.readString(guest.file())).doesNotContain("writing after");
       assertThat(daemon.virsh("dumpxml", "shop", "--inactive").ok().out()).isEqualTo(stored);
 
-      if (System.getProperty("varve.iterations") != null) {
-        revertInOneCall(varve, daemon, guest);
-      }
+      revertInOneCall(varve, daemon, guest);
 
       daemon.virsh("destroy", "shop").ok();
       assertThat(GuestNumbers.requireWhole(scratch, file(varve, A), file(varve, B)))

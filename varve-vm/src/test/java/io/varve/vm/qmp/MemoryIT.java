@@ -29,7 +29,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -79,7 +78,6 @@ class MemoryIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void aQemuThatHasNeverRunIsRefusedAndSurvives() throws IOException {
     try (QemuGuest fresh = QemuGuest.start(setup.withDisks(layers.first()).withArguments("-S"));
         RunningVm vm = new QmpLink().connect(fresh.monitor(0).toString())) {
