@@ -97,7 +97,6 @@ final class GuideRun {
   /// Also without what depends on the release, and on leases that expire under load.
   private static String comparable(String output) {
     return GuidePage.comparable(output)
-        .replace("TIME TIME", "TIME")
         .replaceAll("\\d+\\.\\d+\\.\\d+(-SNAPSHOT)?(?![.\\d])", "VERSION")
         .replaceAll("\\b(down|\\d of \\d members up)\\b", "up");
   }

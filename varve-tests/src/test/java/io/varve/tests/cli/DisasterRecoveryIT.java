@@ -55,8 +55,8 @@ class DisasterRecoveryIT implements GuideIT.Host {
         libvirt.console(SHOP).awaitProgress();
         assertThat(GuideIT.run(this, Checkout.root().resolve("docs/guide/disaster-recovery.md")))
             .as(
-                "If the new output is right: dev/quick tests -Dvarve.guide=write"
-                    + " DisasterRecoveryIT")
+                "If the new output is right: dev/quick tests -Dvarve.iterations=1"
+                    + " -Dvarve.guide=write DisasterRecoveryIT")
             .isEmpty();
         libvirt.virsh("destroy", SHOP).ok();
         assertThat(numbers("", "")).isGreaterThan(lastReplicated);

@@ -113,6 +113,7 @@ public final class GuidePage {
         .replaceAll("\\b([0-9a-f]{8}){1,2}\\b", "ID")
         .replaceAll("\\d{4}-\\d\\d-\\d\\d([ T-]\\d\\d:?\\d\\d(:?\\d\\d)?Z?)?(-\\d+)?", "TIME")
         .replaceAll("just now|\\bnow\\b|(in )?[\\d.]+ ?(µs|ms|s|min|h)\\b( ago)?", "TIME")
+        .replace("TIME TIME", "TIME")
         .replaceAll("-?[\\d.]+\\s+([KMGT]iB|B)\\b|[\\d.]+ ?%", "SIZE")
         .replaceAll("(process|pid)\\s+\\d+", "PROCESS")
         .replaceAll("QEMU\\s+\\d[\\d.]*", "QEMU")
