@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Run;
+import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.ReplicaReader;
@@ -52,14 +53,16 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public Connection connect(InputStream in, OutputStream out) {
     return Problems.guard(() ->
-        Sender.open(parts, services, schedules, new WireProtocol(in, out, "the receiver"), null));
+        Sender.open(
+            parts, services, this::sendOne, new WireProtocol(in, out, "the receiver"), null));
   }
 
   @Override
   public Connection connect(String pool, @Nullable String disk) {
     return Problems.guard(() ->
         LocalReceiver.connect(
-            new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, null), schedules));
+            new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, null),
+            this::sendOne));
   }
 
   @Override
@@ -216,5 +219,11 @@ public final class CopiesImpl implements Copies, Replicas {
       ReplicaHolds.update(parts, DiskAddress.parseDisk(found.address()));
       return true;
     });
+  }
+
+  private CopyOutcome sendOne(
+      Sender sender, DiskAddress disk, String as, String to, Snapshotting policy) {
+    return new ReplicationRun(parts, services, schedules, List.of(), policy)
+        .sendOne(sender, disk, as, to);
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication;
 
-import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.Problems;
 import java.io.Closeable;
@@ -24,7 +23,7 @@ final class LocalReceiver implements Closeable {
     this.thread = Thread.ofPlatform().name("receiver").unstarted(() -> serve(pool));
   }
 
-  static Sender connect(ReplicaPool pool, Schedules schedules) throws IOException {
+  static Sender connect(ReplicaPool pool, Sender.DiskSend diskSend) throws IOException {
     LocalReceiver local = new LocalReceiver(pool);
     local.thread.start();
     WireProtocol wire =
@@ -33,7 +32,7 @@ final class LocalReceiver implements Closeable {
             Channels.newOutputStream(local.requests.sink()),
             "the receiver");
     try {
-      return Sender.open(pool.parts(), pool.services(), schedules, wire, local);
+      return Sender.open(pool.parts(), pool.services(), diskSend, wire, local);
     } catch (IOException | RuntimeException e) {
       local.close();
       VarveException refusal = local.failure;

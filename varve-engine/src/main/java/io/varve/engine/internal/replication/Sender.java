@@ -5,7 +5,6 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.Schedules;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.EngineComponents;
@@ -33,22 +32,28 @@ final class Sender implements Copies.Connection {
 
   private final EngineComponents parts;
   private final EngineServices services;
-  private final Schedules schedules;
+  private final DiskSend diskSend;
   private final WireProtocol wire;
   private final List<String> features;
   private final @Nullable LocalReceiver local;
 
+  /// Replicates one disk over a connection.
+  interface DiskSend {
+    CopyOutcome run(
+        Sender sender, DiskAddress disk, String as, String to, Copies.Snapshotting policy);
+  }
+
   private Sender(
       EngineComponents parts,
       EngineServices services,
-      Schedules schedules,
+      DiskSend diskSend,
       WireProtocol wire,
       List<String> features,
       @Nullable LocalReceiver local) {
     this.local = local;
     this.parts = parts;
     this.services = services;
-    this.schedules = schedules;
+    this.diskSend = diskSend;
     this.wire = wire;
     this.features = features;
   }
@@ -57,7 +62,7 @@ final class Sender implements Copies.Connection {
   static Sender open(
       EngineComponents parts,
       EngineServices services,
-      Schedules schedules,
+      DiskSend diskSend,
       WireProtocol wire,
       @Nullable LocalReceiver local)
       throws IOException {
@@ -69,7 +74,7 @@ final class Sender implements Copies.Connection {
           "Select the key whose command is 'varve disk receive', with VARVE_SSH or ~/.ssh/config.");
     }
     WireProtocol.requireVersion(hello.expect(WireProtocol.HELLO));
-    return new Sender(parts, services, schedules, wire, hello.all(), local);
+    return new Sender(parts, services, diskSend, wire, hello.all(), local);
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
@@ -86,8 +91,7 @@ final class Sender implements Copies.Connection {
   public CopyOutcome send(DiskAddress disk, String as, String to, boolean snapshot) {
     Copies.Snapshotting policy =
         snapshot ? Copies.Snapshotting.IF_CHANGED : Copies.Snapshotting.NEVER;
-    return new ReplicationRun(parts, services, schedules, List.of(), policy)
-        .sendOne(this, disk, as, to);
+    return diskSend.run(this, disk, as, to, policy);
   }
 
   /// Runs requests. If the connection breaks, the error is the receiver's last refusal, if any.

@@ -54,7 +54,7 @@ final class DiskMoments {
             null,
             VmSnapshotSpec.PLAIN,
             Set.of());
-    Optional<OtherHosts.Taken> atOwner = OwnerSnapshots.atOwner(parts, order);
+    Optional<OtherHosts.Taken> atOwner = SnapshotForwarding.atOwner(parts, order);
     if (atOwner.isPresent()) {
       return reading(source, disk, atOwner.get().name());
     }

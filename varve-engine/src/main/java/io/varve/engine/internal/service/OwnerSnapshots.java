@@ -3,18 +3,13 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.EngineComponents;
-import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Order;
 import io.varve.engine.shared.OtherHosts.Taken;
 import java.time.Duration;
@@ -41,26 +36,10 @@ final class OwnerSnapshots {
     return owners;
   }
 
-  /// Sends an order to the owner of its disk. Empty if this host has to take the snapshot.
-  static Optional<Taken> atOwner(EngineComponents parts, Order order) {
-    Context context = parts.context();
-    OtherHosts hosts = context.otherHosts().get();
-    if (hosts == null) {
-      return Optional.empty();
-    }
-    Optional<Taken> taken =
-        Problems.guard(() ->
-                new OwnerRows(context, parts.runners().writers().rows())
-                    .otherHost(parts.resolver().disk(order.disk())))
-            .flatMap(owner -> hosts.snapshot(owner, order));
-    EngineCall.expireReads();
-    return taken;
-  }
-
   SnapshotView takeDisk(
       DiskAddress disk, String name, SnapshotKindChoice kind, PendingRemark remark) {
     Order order = new Order(disk, null, name, remark.encode(), VmSnapshotSpec.PLAIN, Set.of());
-    return kind == SnapshotKindChoice.AUTO && atOwner(parts, order).isPresent()
+    return kind == SnapshotKindChoice.AUTO && SnapshotForwarding.atOwner(parts, order).isPresent()
         ? snapshots.show(disk.at(name))
         : snapshots.take(disk, name, kind, remark);
   }
@@ -77,7 +56,8 @@ final class OwnerSnapshots {
             : DiskOwner.deciding(owners.ofVm(vm));
     return owner
         .flatMap(each ->
-            atOwner(parts, new Order(each.address(), vm, name, remark.encode(), spec, excluded)))
+            SnapshotForwarding.atOwner(
+                parts, new Order(each.address(), vm, name, remark.encode(), spec, excluded)))
         .map(taken ->
             new VmSnapshotOutcome(
                 vm,
