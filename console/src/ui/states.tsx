@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Button, Skeleton, Stack } from "@mantine/core";
-import type { UseQueryResult } from "@tanstack/react-query";
+import { type UseQueryResult, useIsMutating } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { ApiError } from "../api/client";
 import type { Tone } from "./page";
@@ -46,12 +46,14 @@ export function Empty(props: { title: string; children?: ReactNode }) {
 
 /**
  * Shows a query's data, or its loading or error state. Data stays while the server is unreachable,
- * which the layout reports, but not after the server has refused the query.
+ * which the layout reports, and while an action runs, which may be deleting it. It does not stay
+ * after the server has refused the query.
  */
 export function Loaded<T>(props: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
   const { data, error, refetch } = props.query;
   const unreachable = error instanceof ApiError && error.status === 0;
-  if (data !== undefined && (!error || unreachable)) return props.children(data);
+  const acting = useIsMutating() > 0;
+  if (data !== undefined && (!error || unreachable || acting)) return props.children(data);
   if (error) {
     return (
       <Stack className="padded" align="flex-start">
