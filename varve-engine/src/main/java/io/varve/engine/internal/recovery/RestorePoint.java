@@ -49,8 +49,7 @@ record RestorePoint(
         throw new DamagedException(
             ProblemCode.CORRUPT_IMAGE,
             "the current snapshot of the replica '%s' cannot be read".formatted(disk.name()),
-            ("Run varve scrub on the backup host, or name an older snapshot. " + newest(disk))
-                .strip());
+            ("Scrub the pool of the replica, or name an older snapshot. " + newest(disk)).strip());
       }
     }
     List<ReplicaSnapshot> candidates =
