@@ -34,11 +34,11 @@ public record GuestConsole(Path file) {
   private <T> T await(Function<Stream<String>, Optional<T>> sought) throws IOException {
     for (int tries = 0; tries < QemuGuest.SECONDS * 50; tries++) {
       if (Files.exists(file)) {
-        try (Stream<String> lines = Files.lines(file)) {
-          Optional<T> found = sought.apply(lines);
-          if (found.isPresent()) {
-            return found.get();
-          }
+        String text = Files.readString(file);
+        // The guest may still be writing the last line.
+        Optional<T> found = sought.apply(text.substring(0, text.lastIndexOf('\n') + 1).lines());
+        if (found.isPresent()) {
+          return found.get();
         }
       }
       pause();
