@@ -26,6 +26,7 @@
     <module>varve-image</module>
     <module>varve-testkit</module>
     <module>varve-nbd</module>
+    <module>varve-vhost</module>
     <module>varve-img</module>
     <module>varve-engine</module>
     <module>varve-catalog</module>
@@ -98,6 +99,11 @@
       <dependency>
         <groupId>io.varve</groupId>
         <artifactId>varve-nbd</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.varve</groupId>
+        <artifactId>varve-vhost</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A vhost-user-blk back end: serves a block device to a VM through shared memory.
+@org.jspecify.annotations.NullMarked
+module io.varve.vhost {
+  requires static transitive org.jspecify;
+  requires transitive io.varve.image;
+}
