@@ -9,6 +9,8 @@ module io.varve.ffi {
   requires static transitive org.jspecify;
 
   exports io.varve.ffi;
+  exports io.varve.ffi.aio to
+      io.varve.image;
   exports io.varve.ffi.internal to
       io.varve.engine,
       io.varve.image;

@@ -12,14 +12,18 @@ public final class Kernel {
   private static final int AT_FDCWD = -100;
   private static final int PROT_READ = 1;
   private static final int PROT_WRITE = 2;
+  private static final int MAP_SHARED = 1;
   private static final int MAP_PRIVATE = 2;
   private static final int MAP_ANONYMOUS = 0x20;
   private static final int MADV_HUGEPAGE = 14;
+  private static final int EFD_CLOEXEC = 0x80000;
+  private static final int EFD_NONBLOCK = 0x800;
 
   private static final Gate GATE;
 
   private static final int CLOSE;
   private static final int COPY_FILE_RANGE;
+  private static final int EVENTFD2;
   private static final int FADVISE;
   private static final int FALLOCATE;
   private static final int FCNTL;
@@ -28,20 +32,29 @@ public final class Kernel {
   private static final int FSYNC;
   private static final int FTRUNCATE;
   private static final int IOCTL;
+  private static final int IO_URING_ENTER;
+  private static final int IO_URING_REGISTER;
+  private static final int IO_URING_SETUP;
   private static final int LSEEK;
   private static final int MADVISE;
   private static final int MMAP;
   private static final int MUNMAP;
   private static final int OPENAT;
+  private static final int PPOLL;
   private static final int PREAD;
+  private static final int PREADV2;
   private static final int PWRITE;
+  private static final int PWRITEV;
+  private static final int READ;
   private static final int STATX;
   private static final int SYNCFS;
+  private static final int WRITE;
 
   static {
     Platform platform = Platform.require();
     CLOSE = SystemCall.CLOSE.number(platform);
     COPY_FILE_RANGE = SystemCall.COPY_FILE_RANGE.number(platform);
+    EVENTFD2 = SystemCall.EVENTFD2.number(platform);
     FADVISE = SystemCall.FADVISE.number(platform);
     FALLOCATE = SystemCall.FALLOCATE.number(platform);
     FCNTL = SystemCall.FCNTL.number(platform);
@@ -50,15 +63,23 @@ public final class Kernel {
     FSYNC = SystemCall.FSYNC.number(platform);
     FTRUNCATE = SystemCall.FTRUNCATE.number(platform);
     IOCTL = SystemCall.IOCTL.number(platform);
+    IO_URING_ENTER = SystemCall.IO_URING_ENTER.number(platform);
+    IO_URING_REGISTER = SystemCall.IO_URING_REGISTER.number(platform);
+    IO_URING_SETUP = SystemCall.IO_URING_SETUP.number(platform);
     LSEEK = SystemCall.LSEEK.number(platform);
     MADVISE = SystemCall.MADVISE.number(platform);
     MMAP = SystemCall.MMAP.number(platform);
     MUNMAP = SystemCall.MUNMAP.number(platform);
     OPENAT = SystemCall.OPENAT.number(platform);
+    PPOLL = SystemCall.PPOLL.number(platform);
     PREAD = SystemCall.PREAD.number(platform);
+    PREADV2 = SystemCall.PREADV2.number(platform);
     PWRITE = SystemCall.PWRITE.number(platform);
+    PWRITEV = SystemCall.PWRITEV.number(platform);
+    READ = SystemCall.READ.number(platform);
     STATX = SystemCall.STATX.number(platform);
     SYNCFS = SystemCall.SYNCFS.number(platform);
+    WRITE = SystemCall.WRITE.number(platform);
     Gate shim = ShimGate.find(platform);
     GATE = shim != null ? shim : new LinkerGate();
   }
@@ -88,6 +109,52 @@ public final class Kernel {
   // ssize_t pwrite(int fd, const void *buf, size_t count, off_t offset);
   public static long pwrite(int fd, long buffer, long count, long offset) {
     return GATE.call(PWRITE, fd, buffer, count, offset, 0, 0);
+  }
+
+  // ssize_t preadv2(int fd, const struct iovec *iov, int count, off_t offset, int flags);
+  public static long preadv(int fd, long vector, int count, long offset, int flags) {
+    return GATE.call(PREADV2, fd, vector, count, offset, 0, flags);
+  }
+
+  // ssize_t pwritev(int fd, const struct iovec *iov, int count, off_t offset);
+  public static long pwritev(int fd, long vector, int count, long offset) {
+    return GATE.call(PWRITEV, fd, vector, count, offset, 0, 0);
+  }
+
+  // ssize_t read(int fd, void *buf, size_t count);
+  public static long read(int fd, long buffer, long count) {
+    return GATE.call(READ, fd, buffer, count, 0, 0, 0);
+  }
+
+  // ssize_t write(int fd, const void *buf, size_t count);
+  public static long write(int fd, long buffer, long count) {
+    return GATE.call(WRITE, fd, buffer, count, 0, 0, 0);
+  }
+
+  // int eventfd(unsigned initval, int flags);
+  /// A non-blocking counter that starts at zero.
+  public static long eventfd() {
+    return GATE.call(EVENTFD2, 0, EFD_CLOEXEC | EFD_NONBLOCK, 0, 0, 0, 0);
+  }
+
+  // int ppoll(struct pollfd *fds, nfds_t count, struct timespec *timeout, const sigset_t *mask);
+  public static long ppoll(long descriptors, int count, long timeout) {
+    return GATE.call(PPOLL, descriptors, count, timeout, 0, 0, 0);
+  }
+
+  // int io_uring_setup(u32 entries, struct io_uring_params *params);
+  public static long ioUringSetup(int entries, long parameters) {
+    return GATE.call(IO_URING_SETUP, entries, parameters, 0, 0, 0, 0);
+  }
+
+  // int io_uring_enter(int fd, unsigned submit, unsigned wait, unsigned flags, sigset_t *mask);
+  public static long ioUringEnter(int fd, int submit, int wait, int flags) {
+    return GATE.call(IO_URING_ENTER, fd, submit, wait, flags, 0, 0);
+  }
+
+  // int io_uring_register(int fd, unsigned opcode, void *argument, unsigned count);
+  public static long ioUringRegister(int fd, int opcode, long argument, int count) {
+    return GATE.call(IO_URING_REGISTER, fd, opcode, argument, count, 0, 0);
   }
 
   // int fdatasync(int fd);
@@ -155,6 +222,11 @@ public final class Kernel {
   /// New memory of this process alone, zeroed.
   public static long mmap(long length) {
     return GATE.call(MMAP, 0, length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  }
+
+  /// Maps a range of a file for reading and writing, shared with its other users.
+  public static long mmapShared(int fd, long offset, long length) {
+    return GATE.call(MMAP, 0, length, PROT_READ | PROT_WRITE, MAP_SHARED, fd, offset);
   }
 
   // int munmap(void *addr, size_t length);

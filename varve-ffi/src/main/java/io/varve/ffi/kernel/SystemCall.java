@@ -8,6 +8,7 @@ import io.varve.ffi.Platform;
 enum SystemCall {
   CLOSE(3, 57),
   COPY_FILE_RANGE(326, 285),
+  EVENTFD2(290, 19),
   FADVISE(221, 223),
   FALLOCATE(285, 47),
   FCNTL(72, 25),
@@ -17,15 +18,23 @@ enum SystemCall {
   FTRUNCATE(77, 46),
   GETPID(39, 172),
   IOCTL(16, 29),
+  IO_URING_ENTER(426, 426),
+  IO_URING_REGISTER(427, 427),
+  IO_URING_SETUP(425, 425),
   LSEEK(8, 62),
   MADVISE(28, 233),
   MMAP(9, 222),
   MUNMAP(11, 215),
   OPENAT(257, 56),
+  PPOLL(271, 73),
   PREAD(17, 67),
+  PREADV2(327, 286),
   PWRITE(18, 68),
+  PWRITEV(296, 70),
+  READ(0, 63),
   STATX(332, 291),
-  SYNCFS(306, 267);
+  SYNCFS(306, 267),
+  WRITE(1, 64);
 
   private final int x86;
   private final int arm;

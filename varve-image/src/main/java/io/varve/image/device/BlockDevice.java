@@ -26,6 +26,16 @@ public interface BlockDevice {
   /// Writes the remaining bytes of the buffers consecutively. Not atomic across buffers.
   void write(long offset, ByteBuffer... sources) throws IOException;
 
+  /// Tries [#read] without waiting for a device, a lock or a limit. Called by [RequestQueue].
+  default Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    return Attempt.WOULD_BLOCK;
+  }
+
+  /// Tries [#write] without waiting for a device, a lock or a limit. Called by [RequestQueue].
+  default Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    return Attempt.WOULD_BLOCK;
+  }
+
   /// Makes all changes durable that returned before this call, whichever client made them.
   void flush() throws IOException;
 

@@ -58,6 +58,18 @@ public final class ChainDevice implements BlockDevice {
     }
   }
 
+  @Override
+  public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    read(offset, targets);
+    return Attempt.DONE;
+  }
+
+  @Override
+  public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    write(offset, sources);
+    return Attempt.DONE;
+  }
+
   private void requireWritable() throws ReadOnlyImageException {
     if (readOnly) {
       throw new ReadOnlyImageException(chain.top().name() + ": the disk is open read-only");

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import io.varve.image.device.AsyncIo;
+import io.varve.image.device.Attempt;
 import io.varve.image.device.BlockDevice;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import java.io.IOException;
@@ -107,6 +109,42 @@ final class GatedDevice implements BlockDevice {
       gate.unlockRead(stamp);
     }
     meter.record(DiskMeter.Request.WRITE, start, length);
+  }
+
+  @Override
+  public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    long start = System.nanoTime();
+    long length = length(targets);
+    return measure(
+        device.tryRead(offset, targets, async), async, DiskMeter.Request.READ, start, length);
+  }
+
+  @Override
+  public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    long start = System.nanoTime();
+    long length = length(sources);
+    long stamp = gate.tryReadLock();
+    if (stamp == 0) {
+      return Attempt.WOULD_BLOCK;
+    }
+    Attempt attempt;
+    try {
+      attempt =
+          revoked.getNow(true) ? Attempt.WOULD_BLOCK : device.tryWrite(offset, sources, async);
+    } finally {
+      gate.unlockRead(stamp);
+    }
+    return measure(attempt, async, DiskMeter.Request.WRITE, start, length);
+  }
+
+  private Attempt measure(
+      Attempt attempt, AsyncIo async, DiskMeter.Request request, long start, long length) {
+    if (attempt == Attempt.DONE) {
+      meter.record(request, start, length);
+    } else if (attempt == Attempt.STARTED) {
+      async.onSuccess(() -> meter.record(request, start, length));
+    }
+    return attempt;
   }
 
   @Override

@@ -2,6 +2,8 @@
 package io.varve.server.disk;
 
 import io.varve.engine.VarveException;
+import io.varve.image.device.AsyncIo;
+import io.varve.image.device.Attempt;
 import io.varve.image.device.BlockDevice;
 import io.varve.server.relay.RelayDevice;
 import io.varve.server.relay.RelayLostException;
@@ -221,6 +223,18 @@ final class IncomingDevice implements BlockDevice {
   @Override
   public void write(long offset, ByteBuffer... sources) throws IOException {
     perform(requests, device -> device.write(offset, sources));
+  }
+
+  @Override
+  public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    DeviceLease lease = local;
+    return lease == null ? Attempt.WOULD_BLOCK : lease.device().tryRead(offset, targets, async);
+  }
+
+  @Override
+  public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    DeviceLease lease = local;
+    return lease == null ? Attempt.WOULD_BLOCK : lease.device().tryWrite(offset, sources, async);
   }
 
   @Override
