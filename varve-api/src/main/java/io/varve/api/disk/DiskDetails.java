@@ -22,4 +22,6 @@ public record DiskDetails(
         @Nullable List<DiskAttachment> attachments,
     @Doc("Present while a host of the cluster has it in use.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Owner owner) {}
+        @Nullable Owner owner,
+    @Doc("Present in a single disk.") @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable ServeSettings settings) {}

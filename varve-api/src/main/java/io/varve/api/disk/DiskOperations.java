@@ -59,6 +59,11 @@ public final class DiskOperations {
           .requires(Permission.OPERATE, "Renames a disk within its pool")
           .returns(Disk.class);
 
+  public static final Operation<SetDisk, ConfiguredDisk> SET =
+      Operation.put("setDisk", DISK + "/settings", SetDisk.class)
+          .requires(Permission.ADMINISTER, "Changes the settings of a disk, such as its I/O limits")
+          .returns(ConfiguredDisk.class);
+
   public static final Operation<ResizeDisk, ResizedDisk> RESIZE =
       Operation.put("resizeDisk", DISK + "/size", ResizeDisk.class)
           .requires(Permission.OPERATE, "Changes the virtual size of a disk")

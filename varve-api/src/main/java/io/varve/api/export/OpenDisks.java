@@ -2,6 +2,7 @@
 package io.varve.api.export;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// See `ServingWriter.Status`.
 ///
@@ -9,6 +10,13 @@ import java.util.List;
 
 public record OpenDisks(List<Disk> disks, boolean opening, boolean beginning, List<String> coming) {
   /// @param device the disk's ID, followed by `@` and a name for a snapshot
+  /// @param busyNanos null from an older server
   public record Disk(
-      String device, String disk, String file, boolean writable, int clients, int layers) {}
+      String device,
+      String disk,
+      String file,
+      boolean writable,
+      int clients,
+      int layers,
+      @Nullable Long busyNanos) {}
 }

@@ -49,6 +49,7 @@ import picocli.CommandLine.Parameters;
       DiskGroup.ListAll.class,
       DiskGroup.Show.class,
       PathAction.class,
+      DiskSet.class,
       DiskGroup.Rename.class,
       MoveActions.OfDisk.class,
       DiskGroup.Resize.class,
@@ -272,6 +273,11 @@ final class DiskGroup {
       }
       facts.row("active layer", SpaceText.line(session, disk.space()));
       SpaceText.facts(session, facts, details.account());
+      String limits =
+          details.settings() == null ? null : DiskSet.limits(session, details.settings());
+      if (limits != null) {
+        facts.row("limits", limits + ", while it is served");
+      }
       if (details.owner() != null) {
         facts.row("owner", PoolSharingCommands.owner(details.owner()));
       }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// What the engine offers to a server. Thread-safe; throws [io.varve.engine.VarveException].
@@ -57,6 +58,14 @@ public interface DiskHost {
   default HeldDisk open(DiskAddress snapshot) {
     return open(snapshot, new Claim("", "", null));
   }
+
+  DiskSettings settings(Known disk);
+
+  /// The settings of a pool's disks by ID, without those that have the defaults.
+  Map<UUID, DiskSettings> settings(UUID pool);
+
+  /// Changes the settings of a disk. Its server applies them within a second.
+  void changeSettings(DiskAddress disk, UnaryOperator<DiskSettings> change);
 
   /// The attachment rows.
   Attachments attachments();

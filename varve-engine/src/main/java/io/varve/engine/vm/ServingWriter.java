@@ -11,7 +11,8 @@ public interface ServingWriter extends DiskWriter {
   /// @param address of the disk, or of the snapshot that a client reads
   /// @param clients the number of connections
   /// @param layers the depth of its chain
-  record Export(String address, VmDisk disk, int clients, int layers) {}
+  /// @param busyNanos the sum of the latencies of its requests since the server started
+  record Export(String address, VmDisk disk, int clients, int layers, long busyNanos) {}
 
   /// @param opening a disk is being opened, and is not in `open` yet
   /// @param starting the writer has not yet reopened the disks that guests had before its restart

@@ -24,7 +24,9 @@ record FakeServer(FakeVm vm) implements ServerEndpoint, ServingWriter {
   public Status status() throws VmException {
     try (RunningVm connection = vm.connect()) {
       List<Export> open =
-          connection.disks().stream().map(disk -> new Export(disk.device(), disk, 1, 1)).toList();
+          connection.disks().stream()
+              .map(disk -> new Export(disk.device(), disk, 1, 1, 0))
+              .toList();
       return new Status(open, open.isEmpty(), false);
     }
   }

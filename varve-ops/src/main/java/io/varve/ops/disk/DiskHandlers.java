@@ -18,6 +18,7 @@ public final class DiskHandlers {
     handlers.add(DiskOperations.SHOW_CHAIN, ChainDepth::show);
     handlers.add(DiskOperations.CREATE, DiskChanges::create);
     handlers.add(DiskOperations.RENAME, DiskChanges::rename);
+    handlers.add(DiskOperations.SET, DiskSetting::set);
     handlers.add(DiskOperations.RESIZE, DiskChanges::resize);
     handlers.add(DiskOperations.PREVIEW_RESIZE, DiskChanges::previewResize);
     handlers.add(DiskOperations.DELETE, DiskDeletes::delete);

@@ -55,7 +55,8 @@ public final class DiskQueries {
                     accounts.get(disk.address()),
                     null,
                     null,
-                    owners.ofDisk(disk.address())))
+                    owners.ofDisk(disk.address()),
+                    null))
             .toList();
     Stream<Path> folders =
         page.items().stream()
@@ -104,7 +105,8 @@ public final class DiskQueries {
         Accounts.of(context, DiskResults.address(disk)),
         ChainDepth.aboveLimit(context.varve(), disk),
         attachments(Attachments.of(context.varve()), DiskResults.address(disk)),
-        OwnerHosts.of(context).ofDisk(disk.address()));
+        OwnerHosts.of(context).ofDisk(disk.address()),
+        DiskSetting.show(context, DiskResults.address(disk)));
   }
 
   private static List<DiskAttachment> attachments(Attachments attachments, DiskAddress disk) {

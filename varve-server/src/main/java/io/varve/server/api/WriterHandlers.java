@@ -38,7 +38,8 @@ public final class WriterHandlers {
                     each.disk().file().toString(),
                     each.disk().writable(),
                     each.clients(),
-                    each.layers()))
+                    each.layers(),
+                    each.busyNanos()))
             .toList();
     return new OpenDisks(disks, status.opening(), status.starting(), List.of());
   }

@@ -55,7 +55,8 @@ final class RemoteWriter implements ServingWriter {
                     each.disk(),
                     new VmDisk(each.device(), Path.of(each.file()), each.writable()),
                     each.clients(),
-                    each.layers()))
+                    each.layers(),
+                    Objects.requireNonNullElse(each.busyNanos(), 0L)))
             .toList();
     return new Status(disks, open.opening(), open.beginning());
   }

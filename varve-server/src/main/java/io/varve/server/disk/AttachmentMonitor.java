@@ -19,7 +19,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/// Keeps the open disks in step with the attachment rows, which other processes and hosts change.
+/// Keeps the open disks in step with their attachment rows and settings, which other processes and
+/// hosts change.
 final class AttachmentMonitor {
   private final Attachments attachments;
   private final OpenDiskTable table;
@@ -126,6 +127,7 @@ final class AttachmentMonitor {
   private void poll(UUID pool) {
     try {
       closeRevoked(pool);
+      table.applySettings(pool);
       unreadable.remove(pool);
     } catch (VarveException e) {
       // The image locks still exclude other writers.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.disk;
 
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -37,6 +38,7 @@ public final class DiskMeter {
   private final Histogram[] requests = new Histogram[Request.values().length];
   private final LongAdder[] bytes = new LongAdder[requests.length];
   private final Histogram pauses = new Histogram(BOUNDS);
+  private final LongAdder throttled = new LongAdder();
 
   /// The highest latency during the current snapshot; negative if none is being taken.
   private final AtomicLong longest = new AtomicLong(-1);
@@ -55,6 +57,20 @@ public final class DiskMeter {
     if (request != Request.FLUSH && longest.get() >= 0) {
       longest.accumulateAndGet(duration, (seen, now) -> seen < 0 ? seen : Math.max(seen, now));
     }
+  }
+
+  void throttled(long nanos) {
+    throttled.add(nanos);
+  }
+
+  /// The total time for which requests were delayed by the disk's limits.
+  public long throttledNanos() {
+    return throttled.sum();
+  }
+
+  /// The sum of all latencies, which exclude delays by the disk's limits.
+  long busyNanos() {
+    return Arrays.stream(requests).mapToLong(Histogram::sum).sum();
   }
 
   /// Starts tracking the highest latency.

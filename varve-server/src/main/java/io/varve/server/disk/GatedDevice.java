@@ -12,23 +12,25 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 
-/// Measures the requests to a disk, and can hold back its changes. Thread-safe.
+/// Limits and measures the requests to a disk, and can hold back its changes. Thread-safe.
 final class GatedDevice implements BlockDevice {
   /// The fence of a device whose clients may write.
   static final CompletableFuture<Boolean> OPEN = CompletableFuture.completedFuture(false);
 
   private final BlockDevice device;
   private final DiskMeter meter;
+  private final IoLimiter limiter;
   private final StampedLock gate;
 
   /// See [#fence].
   private volatile CompletableFuture<Boolean> revoked = OPEN;
 
-  GatedDevice(BlockDevice device, DiskMeter meter) {
-    this(device, meter, new StampedLock());
+  GatedDevice(BlockDevice device, DiskMeter meter, IoLimiter limiter) {
+    this(device, meter, limiter, new StampedLock());
   }
 
-  private GatedDevice(BlockDevice device, DiskMeter meter, StampedLock gate) {
+  private GatedDevice(BlockDevice device, DiskMeter meter, IoLimiter limiter, StampedLock gate) {
+    this.limiter = limiter;
     this.device = device;
     this.meter = meter;
     this.gate = gate;
@@ -36,7 +38,7 @@ final class GatedDevice implements BlockDevice {
 
   /// The same disk for a relay, to which [#hold] applies but [#fence] does not.
   GatedDevice unfenced() {
-    return new GatedDevice(device, meter, gate);
+    return new GatedDevice(device, meter, limiter, gate);
   }
 
   /// Waits for the changes in flight. Later ones wait for the verdict, and fail if it is true.
@@ -92,16 +94,19 @@ final class GatedDevice implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer... targets) throws IOException {
-    long start = System.nanoTime();
     long length = length(targets);
+    limiter.admit(length);
+    long start = System.nanoTime();
     device.read(offset, targets);
     meter.record(DiskMeter.Request.READ, start, length);
   }
 
   @Override
   public void write(long offset, ByteBuffer... sources) throws IOException {
-    long start = System.nanoTime();
     long length = length(sources);
+    limiter.admit(length);
+    limiter.admit(0);
+    long start = System.nanoTime();
     long stamp = enter();
     try {
       device.write(offset, sources);
@@ -157,6 +162,7 @@ final class GatedDevice implements BlockDevice {
   @Override
   public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast)
       throws IOException {
+    limiter.admit(0);
     long start = System.nanoTime();
     long stamp = enter();
     try {
@@ -172,6 +178,7 @@ final class GatedDevice implements BlockDevice {
 
   @Override
   public void discard(long offset, long length) throws IOException {
+    limiter.admit(0);
     long start = System.nanoTime();
     long stamp = enter();
     try {

@@ -58,7 +58,13 @@ final class LocalWriter implements ServingWriter {
       HeldDisk held = disk.heldNow();
       if (held != null) {
         VmDisk device = new VmDisk(disk.known().key(), held.file(), disk.attachment() != null);
-        open.add(new Export(disk.name(), device, disk.clients(), held.chain().depth()));
+        open.add(
+            new Export(
+                disk.name(),
+                device,
+                disk.clients(),
+                held.chain().depth(),
+                disk.meter().busyNanos()));
       }
     }
     return new Status(open, opening, starting);

@@ -34,6 +34,7 @@ final class OpenDisk {
 
   private final DiskHost.Known known;
   private final DiskMeter meter;
+  private final IoLimiter limiter;
   private final Attachments attachments;
   private final InstantSource clock;
   private final Consumer<OpenDisk> onClosed;
@@ -80,6 +81,7 @@ final class OpenDisk {
       Consumer<OpenDisk> onClosed) {
     this.known = known;
     this.meter = meter;
+    this.limiter = new IoLimiter(IoLimiter.Time.REAL, meter);
     this.attachments = attachments;
     this.clock = clock;
     this.onClosed = onClosed;
@@ -95,6 +97,10 @@ final class OpenDisk {
 
   DiskMeter meter() {
     return meter;
+  }
+
+  IoLimiter limiter() {
+    return limiter;
   }
 
   @Nullable Attachment attachment() {
@@ -158,7 +164,9 @@ final class OpenDisk {
     }
     attachment = row;
     graceEnd = clock.instant().plus(RECONNECT_GRACE);
-    opened = new Opened(held, new GatedDevice(new ChainDevice(held.chain(), row == null), meter));
+    opened =
+        new Opened(
+            held, new GatedDevice(new ChainDevice(held.chain(), row == null), meter, limiter));
   }
 
   synchronized void unpin() {
@@ -230,6 +238,7 @@ final class OpenDisk {
   /// From now on, clients that leave are awaited by the next server.
   void beginStop() {
     stopping = true;
+    limiter.lift();
   }
 
   /// Closes the disk after [#beginStop], once the front ends have closed their connections.
@@ -301,6 +310,7 @@ final class OpenDisk {
       }
       evicting = true;
       clients.forEach(client -> client.connection.disconnect());
+      limiter.lift();
       await(clients::isEmpty);
     }
     closer.accept(this::closeEvicted);

@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.DiskSettings;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
@@ -77,14 +78,16 @@ final class OpenDiskTable {
         disk.beginStop();
       }
       if (disk.pin(() -> open(known, claim))) {
-        return fenced(disk);
+        return configured(disk);
       }
     }
   }
 
-  /// A guest that has moved to another host stays fenced when its disk is opened again.
-  private OpenDisk fenced(OpenDisk pinned) {
+  /// Applies the disk's limits. A guest that has moved to another host stays fenced when its disk
+  /// is opened again.
+  private OpenDisk configured(OpenDisk pinned) {
     try {
+      pinned.limiter().set(host.settings(pinned.known()));
       Migration migration = migration(pinned.known());
       if (migration != null && migration.arrived()) {
         pinned.device().fence(CompletableFuture.completedFuture(true));
@@ -128,6 +131,17 @@ final class OpenDiskTable {
     DiskMeter meter = meters.computeIfAbsent(known.key(), _ -> new DiskMeter());
     return new OpenDisk(
         known, meter, host.attachments(), clock, disk -> open.remove(known.key(), disk));
+  }
+
+  /// Gives the open disks of a pool the limits that are stored for them.
+  void applySettings(UUID pool) {
+    Map<UUID, DiskSettings> settings = host.settings(pool);
+    for (OpenDisk disk : open.values()) {
+      Attachment row = disk.attachment();
+      if (row != null && disk.known().pool().equals(pool)) {
+        disk.limiter().set(settings.getOrDefault(row.disk(), DiskSettings.DEFAULT));
+      }
+    }
   }
 
   /// Pins a disk that is open.

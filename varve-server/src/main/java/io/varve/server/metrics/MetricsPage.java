@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToDoubleFunction;
 
 /// `/metrics`: what `varve metrics` prints, and the series of served disks. Those are labelled with
 /// the disk's ID, which survives a rename; `varve_disk_info` has the name.
@@ -63,8 +64,21 @@ public final class MetricsPage {
     return PrometheusText.of(
         gauges,
         List.of(
-            bytes("varve_disk_read_bytes", "Read by clients.", meters, Request.READ),
-            bytes("varve_disk_written_bytes", "Written by clients.", meters, Request.WRITE),
+            counter(
+                "varve_disk_read_bytes",
+                "Read by clients.",
+                meters,
+                meter -> (double) meter.bytes(Request.READ)),
+            counter(
+                "varve_disk_written_bytes",
+                "Written by clients.",
+                meters,
+                meter -> (double) meter.bytes(Request.WRITE)),
+            counter(
+                "varve_disk_throttled_seconds",
+                "Delays of requests by the disk's limits.",
+                meters,
+                meter -> meter.throttledNanos() / NANOS),
             latencies(meters),
             pauses(meters)));
   }
@@ -104,14 +118,14 @@ public final class MetricsPage {
         new Gauge("varve_disk_clients", "Connections to an open disk.", clients));
   }
 
-  private static MetricSnapshot bytes(
-      String name, String help, Map<String, DiskMeter> meters, Request request) {
+  private static MetricSnapshot counter(
+      String name, String help, Map<String, DiskMeter> meters, ToDoubleFunction<DiskMeter> value) {
     CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
     meters.forEach((disk, meter) ->
         counter.dataPoint(
             CounterDataPointSnapshot.builder()
                 .labels(Labels.of("disk", disk))
-                .value((double) meter.bytes(request))
+                .value(value.applyAsDouble(meter))
                 .build()));
     return counter.build();
   }

@@ -46,6 +46,7 @@ class RemoteCliTest extends ApiTest {
       disk read a 0 --length 5
       disk resize a 16M
       disk rename a shop
+      disk set shop --iops 500 --bandwidth 20M
       snapshot create shop@one --description first --expires 30d
       snapshot create e@one
       disk write shop 0 --pattern 66 --length 64K

@@ -40,7 +40,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
-          adoptVm releaseVm
+          adoptVm releaseVm setDisk
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           relayRequest

@@ -165,7 +165,9 @@ public final class Doctor {
     }
     String pool = site.row().name();
     if (spec.deep()) {
-      for (String skipped : new ScrubPass(parts.context(), site, ScrubSpec.of(pool)).verify()) {
+      for (String skipped :
+          new ScrubPass(parts.context(), parts.runners().writers(), site, ScrubSpec.of(pool))
+              .verify()) {
         found.report(Kind.UNREADABLE, null, skipped, "Try again later: varve scrub " + pool + ".");
       }
     }

@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.model.Count;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -40,10 +41,11 @@ public final class LayerRepair {
   private final RepairSource source;
   private final LayerVerifier verifier;
 
-  public LayerRepair(Context context, PoolSite site, ScrubSpec spec, RepairSource source) {
+  public LayerRepair(
+      Context context, DiskWriters writers, PoolSite site, ScrubSpec spec, RepairSource source) {
     this.context = context;
     this.site = site;
-    this.pass = new ScrubPass(context, site, spec);
+    this.pass = new ScrubPass(context, writers, site, spec);
     this.source = source;
     this.verifier = new LayerVerifier(context);
   }

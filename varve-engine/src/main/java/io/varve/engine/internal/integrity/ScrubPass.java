@@ -14,6 +14,7 @@ import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.job.GuestYield;
 import io.varve.engine.internal.job.JobRate;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -25,6 +26,7 @@ import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,6 +50,7 @@ public final class ScrubPass {
   private final PoolSite site;
   private final ScrubSpec spec;
   private final JobRate rate;
+  private final GuestYield guests;
   private final StateFileChecksums states;
   private final long began;
   private final List<String> postponed = new ArrayList<>();
@@ -58,7 +61,8 @@ public final class ScrubPass {
   private long totalBytes;
   private long pausedMillis;
 
-  public ScrubPass(Context context, PoolSite site, ScrubSpec spec) {
+  public ScrubPass(Context context, DiskWriters writers, PoolSite site, ScrubSpec spec) {
+    this.guests = new GuestYield(context, writers, site);
     this.context = context;
     this.site = site;
     this.spec = spec;
@@ -311,6 +315,7 @@ public final class ScrubPass {
   void read(long bytes) {
     readBytes += bytes;
     rate.add(bytes);
+    guests.pauseIfDue();
     context.config().progress().progress("checksums", readBytes, Math.max(readBytes, totalBytes));
     do {
       Waits.requireWanted();

@@ -9,6 +9,7 @@ import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
 import java.io.IOException;
@@ -27,6 +28,7 @@ public final class JobRun {
   private final PoolSite site;
   private final boolean atAnyTime;
   private final JobRate rate;
+  private final GuestYield guests;
   private JobRow row;
   private long total;
   private long done;
@@ -34,7 +36,14 @@ public final class JobRun {
   private long checkedAt;
   private long uncheckedBytes;
 
-  JobRun(Context context, Journal journal, PoolSite site, JobRow row, boolean atAnyTime) {
+  JobRun(
+      Context context,
+      Journal journal,
+      DiskWriters writers,
+      PoolSite site,
+      JobRow row,
+      boolean atAnyTime) {
+    this.guests = new GuestYield(context, writers, site);
     this.context = context;
     this.journal = journal;
     this.site = site;
@@ -98,6 +107,7 @@ public final class JobRun {
   public void read(long bytes) {
     uncheckedBytes += bytes;
     rate.add(bytes);
+    guests.pauseIfDue();
     if (uncheckedBytes >= CHECK_BYTES || context.now() - checkedAt >= CHECK_MILLIS) {
       check();
     }

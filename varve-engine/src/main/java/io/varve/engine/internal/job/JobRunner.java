@@ -49,12 +49,14 @@ public final class JobRunner {
   private final ChainRefresh refresh;
   private final LockConflicts conflicts;
   private final OwnerRows owners;
+  private final DiskWriters writers;
   private final Map<String, JobKind> kinds = new HashMap<>();
 
   /// @param refresh told when a job has changed the chains of a family
   public JobRunner(Context context, Journal journal, ChainRefresh refresh, DiskWriters writers) {
     this.conflicts = new LockConflicts(context, writers);
     this.owners = new OwnerRows(context, writers.rows());
+    this.writers = writers;
     this.context = context;
     this.journal = journal;
     this.refresh = refresh;
@@ -160,7 +162,7 @@ public final class JobRunner {
   }
 
   private JobRow work(PoolSite site, JobRow row, boolean atAnyTime) throws IOException {
-    JobRun run = new JobRun(context, journal, site, row, atAnyTime);
+    JobRun run = new JobRun(context, journal, writers, site, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
       return end(
@@ -236,7 +238,7 @@ public final class JobRunner {
     PoolSite site = siteOf(row);
     try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
       if (held != null && row.state() == JobState.CANCELLED) {
-        free(new JobRun(context, journal, site, row, true));
+        free(new JobRun(context, journal, writers, site, row, true));
       }
     }
   }

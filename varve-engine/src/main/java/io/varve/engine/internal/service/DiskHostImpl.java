@@ -5,6 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.AttachmentStore;
+import io.varve.engine.internal.attach.DiskSettingsRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
@@ -14,6 +15,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.DiskSettings;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.serve.ServerEndpoint;
@@ -135,6 +137,29 @@ final class DiskHostImpl implements DiskHost {
     Sources.Opened opened = parts.sources().open(found, source, false, UnaryOperator.identity());
     return new HeldDiskImpl(
         parts.context(), found, opened, null, () -> jobs.readerLeft(found.disk().family()));
+  }
+
+  @Override
+  public DiskSettings settings(Known disk) {
+    return disk.address().snapshot() != null
+        ? DiskSettings.DEFAULT
+        : Problems.guard(
+            () -> DiskSettingsRow.of(parts.context(), disk.pool(), UUID.fromString(disk.key())));
+  }
+
+  @Override
+  public Map<UUID, DiskSettings> settings(UUID pool) {
+    return Problems.guard(() -> DiskSettingsRow.all(parts.context(), pool));
+  }
+
+  @Override
+  public void changeSettings(DiskAddress disk, UnaryOperator<DiskSettings> change) {
+    Problems.guard(() -> {
+      Resolver.Found found = parts.resolver().disk(DiskAddress.parseDisk(disk.toString()));
+      parts.context().requireCurrent(found.site());
+      DiskSettingsRow.change(parts.context(), found.site().row().id(), found.disk().id(), change);
+      return true;
+    });
   }
 
   @Override

@@ -46,8 +46,10 @@ final class IntegrityImpl implements Integrity {
 
   @Override
   public RepairResult repair(ScrubSpec spec, RepairSource source) {
-    return Problems.guard(
-        () -> new LayerRepair(parts.context(), writable(spec.pool()), spec, source).run());
+    return Problems.guard(() ->
+        new LayerRepair(
+                parts.context(), parts.runners().writers(), writable(spec.pool()), spec, source)
+            .run());
   }
 
   @Override
@@ -61,7 +63,7 @@ final class IntegrityImpl implements Integrity {
   }
 
   private ScrubPass pass(ScrubSpec spec) throws IOException {
-    return new ScrubPass(parts.context(), writable(spec.pool()), spec);
+    return new ScrubPass(parts.context(), parts.runners().writers(), writable(spec.pool()), spec);
   }
 
   private PoolSite writable(String pool) throws IOException {

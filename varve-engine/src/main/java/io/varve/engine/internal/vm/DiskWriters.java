@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the servers of this host: those that attachments name, and that of this home. A server
@@ -180,6 +182,25 @@ public final class DiskWriters {
       }
     }
     return statuses;
+  }
+
+  /// The [ServingWriter.Export#busyNanos] of the pool's disks that this host serves, by ID.
+  public Map<String, Long> busyNanos(UUID pool) throws VmException {
+    List<Attachment> attached = rows.local(pool).stream().filter(row -> !row.isRevoked()).toList();
+    Map<String, Long> busy = new HashMap<>();
+    for (String server : attached.stream().map(row -> row.owner().server()).distinct().toList()) {
+      try {
+        connect(server)
+            .status()
+            .open()
+            .forEach(each -> busy.put(each.disk().device(), each.busyNanos()));
+      } catch (VmGoneException _) {
+        // It serves nothing.
+      }
+    }
+    busy.keySet()
+        .retainAll(attached.stream().map(row -> row.disk().toString()).collect(Collectors.toSet()));
+    return busy;
   }
 
   /// True if a server in another process has a disk or snapshot of this family open.
