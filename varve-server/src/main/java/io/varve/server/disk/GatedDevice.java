@@ -105,7 +105,6 @@ final class GatedDevice implements BlockDevice {
   public void write(long offset, ByteBuffer... sources) throws IOException {
     long length = length(sources);
     limiter.admit(length);
-    limiter.admit(0);
     long start = System.nanoTime();
     long stamp = enter();
     try {
@@ -118,6 +117,9 @@ final class GatedDevice implements BlockDevice {
 
   @Override
   public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    if (limiter.mustWait()) {
+      return Attempt.WOULD_BLOCK;
+    }
     long start = System.nanoTime();
     long length = length(targets);
     return measure(
@@ -126,6 +128,9 @@ final class GatedDevice implements BlockDevice {
 
   @Override
   public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    if (limiter.mustWait()) {
+      return Attempt.WOULD_BLOCK;
+    }
     long start = System.nanoTime();
     long length = length(sources);
     long stamp = gate.tryReadLock();
@@ -144,6 +149,9 @@ final class GatedDevice implements BlockDevice {
 
   private Attempt measure(
       Attempt attempt, AsyncIo async, DiskMeter.Request request, long start, long length) {
+    if (attempt != Attempt.WOULD_BLOCK) {
+      limiter.charge(length);
+    }
     if (attempt == Attempt.DONE) {
       meter.record(request, start, length);
     } else if (attempt == Attempt.STARTED) {

@@ -70,15 +70,36 @@ final class IoLimiter {
     lifted = true;
   }
 
-  /// True if a limit is set.
-  boolean isActive() {
+  private boolean isActive() {
     DiskSettings now = limits;
     return now.iops() > 0 || now.bytesPerSecond() > 0;
   }
 
-  /// Waits until a request with this much data is admitted.
+  /// False if a request may start at once. The caller then calls [#charge].
+  boolean mustWait() {
+    return isActive() && (queue.isLocked() || debtNanos() > 0);
+  }
+
+  private synchronized long debtNanos() {
+    long now = time.nanos();
+    return Math.max(requestsPaid - now, bytesPaid - now);
+  }
+
+  /// Counts a request with this much data.
+  void charge(long bytes) {
+    if (isActive()) {
+      synchronized (this) {
+        long now = time.nanos();
+        requestsPaid = paidAfter(requestsPaid, now, 1, limits.iops());
+        bytesPaid = paidAfter(bytesPaid, now, bytes, limits.bytesPerSecond());
+      }
+    }
+  }
+
+  /// Waits until a request with this much data is admitted, and counts it.
   void admit(long bytes) throws InterruptedIOException {
-    if (!isActive()) {
+    if (!mustWait()) {
+      charge(bytes);
       return;
     }
     long arrived = time.nanos();
@@ -95,16 +116,13 @@ final class IoLimiter {
   }
 
   private synchronized void awaitTurn(long bytes) throws InterruptedException {
-    long now = time.nanos();
-    while (requestsPaid - now > 0 || bytesPaid - now > 0) {
-      time.await(this, Math.max(requestsPaid - now, bytesPaid - now));
-      now = time.nanos();
+    for (long debt = debtNanos(); debt > 0; debt = debtNanos()) {
+      time.await(this, debt);
     }
-    requestsPaid = charge(requestsPaid, now, 1, limits.iops());
-    bytesPaid = charge(bytesPaid, now, bytes, limits.bytesPerSecond());
+    charge(bytes);
   }
 
-  private static long charge(long paid, long now, long amount, long perSecond) {
+  private static long paidAfter(long paid, long now, long amount, long perSecond) {
     long from = now - Math.min(now - paid, BURST_NANOS);
     return perSecond <= 0 ? from : from + Math.round(amount * 1e9 / perSecond);
   }

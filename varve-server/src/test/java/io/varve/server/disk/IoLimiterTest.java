@@ -4,8 +4,20 @@ package io.varve.server.disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.serve.DiskSettings;
+import io.varve.image.LayerFormat;
+import io.varve.image.chain.Chain;
+import io.varve.image.chain.ChainOptions;
+import io.varve.image.chain.OpenGate;
+import io.varve.image.device.BlockDevice;
+import io.varve.image.device.ChainDevice;
+import io.varve.image.device.RequestQueue;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class IoLimiterTest {
   private static final long SECOND = 1_000_000_000;
@@ -37,6 +49,31 @@ class IoLimiterTest {
       limiter.admit(bytes);
     }
     return (now - began) / 1_000_000;
+  }
+
+  @Test
+  void eachRequestOfADeviceIsChargedOnce(@TempDir Path folder) throws IOException {
+    Path file = Files.write(folder.resolve("disk"), new byte[1 << 20]);
+    try (Chain chain =
+        Chain.open(file, LayerFormat.RAW, ChainOptions.readWrite(OpenGate.closed()))) {
+      BlockDevice device = new GatedDevice(new ChainDevice(chain, false), meter, limiter);
+      limiter.set(new DiskSettings(10, 0));
+      long began = now;
+      try (RequestQueue queue = new RequestQueue()) {
+        for (int i = 0; i < 3; i++) {
+          queue.write(
+              device, 0, new ByteBuffer[] {ByteBuffer.allocateDirect(512)}, Assertions::assertNull);
+          queue.drain();
+          queue.read(
+              device, 0, new ByteBuffer[] {ByteBuffer.allocateDirect(512)}, Assertions::assertNull);
+          queue.drain();
+          device.zero(0, 512, true, false);
+          device.discard(0, 512);
+          device.flush();
+        }
+      }
+      assertThat(now - began).isEqualTo(SECOND);
+    }
   }
 
   @Test
