@@ -15,4 +15,7 @@ public interface DeviceClient {
   /// Closes the connection without waiting. The front end releases the device when the requests in
   /// flight have returned.
   void disconnect();
+
+  /// Reports a change of [BlockDevice#size()] to the client, if the protocol can. Does not wait.
+  default void resized() {}
 }
