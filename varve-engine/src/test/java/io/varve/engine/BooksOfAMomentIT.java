@@ -20,6 +20,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.Suite;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -263,13 +264,14 @@ final class BooksOfAMomentIT {
 
   @TestFactory
   Stream<DynamicTest> nothingIsLostByBooksOfTheMidstOfAVerb() {
-    return scenarios()
-        .flatMap(each ->
-            Stream.of(Since.values())
-                .filter(since -> ALL || each.chain || since.compareTo(Since.REVERT) < 0)
-                .map(since ->
-                    DynamicTest.dynamicTest(
-                        each.name + ", since then " + since, () -> everyMoment(each, since))));
+    return Suite.sample(
+        scenarios()
+            .flatMap(each ->
+                Stream.of(Since.values())
+                    .filter(since -> ALL || each.chain || since.compareTo(Since.REVERT) < 0)
+                    .map(since ->
+                        DynamicTest.dynamicTest(
+                            each.name + ", since then " + since, () -> everyMoment(each, since)))));
   }
 
   private void everyMoment(Scenario scenario, Since since) throws IOException {

@@ -149,7 +149,7 @@ final class DiffModelTest {
     return nodes.get(random.nextInt(nodes.size()));
   }
 
-  @SeededTest(8)
+  @SeededTest(3)
   void rangesLeadFromAnyNodeToAnyOther(RandomGenerator random) throws IOException {
     Tree tree = tree(random, random.nextInt(3) == 0);
     List<String> nodes = tree.nodes();
@@ -161,7 +161,7 @@ final class DiffModelTest {
     tree.bed.close();
   }
 
-  @SeededTest(6)
+  @SeededTest(2)
   void aCopyThatFollowsReadsTheSame(RandomGenerator random) throws IOException {
     Tree tree = tree(random, random.nextInt(3) == 0);
     List<String> snapshots = tree.nodes().stream().filter(n -> n.contains("@")).toList();

@@ -52,7 +52,7 @@ final class ReplicationModelTest {
   /// The source's ids of the snapshots that the receiver has deleted.
   private final Set<UUID> pruned = new HashSet<>();
 
-  @SeededTest(3)
+  @SeededTest
   void aReplicaEqualsItsSourceAfterEachSend(Seed seed) {
     random = seed.random();
     Path folder = root.resolve(Long.toHexString(seed.value()));

@@ -38,7 +38,7 @@ final class ScrubModelTest {
   private final List<String> history = new ArrayList<>();
   private int names;
 
-  @SeededTest(4)
+  @SeededTest(2)
   void checksumsSurviveEveryOperation(Seed seed) throws IOException {
     random = seed.random();
     try (TestBed opened = new TestBed(root)) {

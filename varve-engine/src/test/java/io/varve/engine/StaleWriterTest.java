@@ -16,6 +16,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.testkit.MemoryFolder;
+import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -95,13 +96,18 @@ class StaleWriterTest {
   private record Position(int step, Map<String, String> files) {}
 
   /// If no file changes between two positions, the first adds little: the operation fails at the
-  /// second. So a short run takes the last position of each step and before each change.
+  /// second. So the default suite takes the last position of each step, and the extended suite also
+  /// the last one before each change.
   private static List<Integer> select(List<Position> trace) {
     boolean all = Integer.getInteger("varve.iterations") != null;
     return IntStream.range(0, trace.size())
-        .filter(i -> all || i + 1 == trace.size() || !trace.get(i).equals(trace.get(i + 1)))
+        .filter(i -> all || i + 1 == trace.size() || differ(trace.get(i), trace.get(i + 1)))
         .boxed()
         .toList();
+  }
+
+  private static boolean differ(Position one, Position next) {
+    return Suite.isExtended() ? !one.equals(next) : one.step() != next.step();
   }
 
   /// Each disk and snapshot is as it was before the operation or after it.

@@ -23,6 +23,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
 import io.varve.testkit.MemoryFolder;
+import io.varve.testkit.Suite;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -142,17 +143,18 @@ final class VmAfterKillIT {
   @TestFactory
   Stream<DynamicTest> whatAVmWritesAfterAKillStays() {
     AtomicInteger count = new AtomicInteger();
-    return scenarios()
-        .flatMap(each ->
-            (ALL ? Stream.of(false, true) : Stream.of(count.incrementAndGet() % 2 == 0))
-                .map(stays ->
-                    DynamicTest.dynamicTest(
-                        each.name + (stays ? ", the VM stays" : ""),
-                        () -> {
-                          for (int step = 0; atStep(each, step, stays); step++) {
-                            assertThat(step).isLessThan(MOST_STEPS);
-                          }
-                        })));
+    return Suite.sample(
+        scenarios()
+            .flatMap(each ->
+                (ALL ? Stream.of(false, true) : Stream.of(count.incrementAndGet() % 2 == 0))
+                    .map(stays ->
+                        DynamicTest.dynamicTest(
+                            each.name + (stays ? ", the VM stays" : ""),
+                            () -> {
+                              for (int step = 0; atStep(each, step, stays); step++) {
+                                assertThat(step).isLessThan(MOST_STEPS);
+                              }
+                            }))));
   }
 
   /// False if the verb came to its end before.

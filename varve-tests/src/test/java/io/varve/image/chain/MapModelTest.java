@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 class MapModelTest {
   private static final int STEPS = 60;
 
-  @SeededTest(12)
+  @SeededTest(4)
   void theMapSaysWhatTheLayersSay(RandomGenerator random, @TempDir Path folder) throws IOException {
     MappedDisk disk = new MappedDisk(folder, random);
     try {

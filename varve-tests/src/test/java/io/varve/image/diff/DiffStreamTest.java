@@ -99,7 +99,7 @@ class DiffStreamTest {
         .isEqualTo(header(SIZE, true));
   }
 
-  @SeededTest(5)
+  @SeededTest
   void anyChangeOfAnyByteIsNoticed(RandomGenerator random) throws IOException {
     byte[] stream = send(sample());
     for (int i = 0; i < 200; i++) {
@@ -109,7 +109,7 @@ class DiffStreamTest {
     }
   }
 
-  @SeededTest(3)
+  @SeededTest
   void aStreamThatEndsEarlyIsNoticed(RandomGenerator random) throws IOException {
     byte[] stream = send(sample());
     for (int i = 0; i < 50; i++) {

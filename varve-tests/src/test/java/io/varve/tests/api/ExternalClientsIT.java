@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.DiskAddress;
+import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -36,6 +37,7 @@ class ExternalClientsIT extends ApiTest {
   }
 
   @Test
+  @Extended
   void aGeneratedTypeScriptClientWorksWithoutCasts(@TempDir Path work) throws IOException {
     require("npm");
     Path example = Checkout.root().resolve("examples/typescript");

@@ -12,6 +12,7 @@ import io.varve.server.remote.ApiClient;
 import io.varve.server.tls.SelfSignedCertificate;
 import io.varve.server.tls.ServerCertificate;
 import io.varve.server.tls.ServerTrust;
+import io.varve.testkit.Suite;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -26,10 +27,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
+import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /// `varve --server`.
 class RemoteCliTest extends ApiTest {
@@ -115,8 +117,12 @@ class RemoteCliTest extends ApiTest {
         .replaceAll(" +", " ");
   }
 
+  static Stream<String> formats() {
+    return Suite.sample(Stream.of(" --json", ""));
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"", " --json"})
+  @MethodSource("formats")
   void aTourPrintsTheSameAsLocally(String format) throws IOException {
     Path here = Files.createDirectories(folder.resolve("one"));
     Path there = Files.createDirectories(folder.resolve("two"));

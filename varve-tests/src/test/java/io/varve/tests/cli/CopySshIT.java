@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.cli.Main;
+import io.varve.testkit.Extended;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -96,6 +97,7 @@ class CopySshIT {
   }
 
   @Test
+  @Extended
   void aStreamThatWasCutGoesOnWhereItStopped() throws Exception {
     Path script = receiver("dd bs=64K iflag=count_bytes count=6000000 status=none |");
     try (SshDaemon ssh = SshDaemon.start(folder.resolve("ssh"), "bash " + script)) {

@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.cli.Main;
+import io.varve.testkit.Extended;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
@@ -65,6 +66,7 @@ class KillCliIT {
 
   /// There the changes are written into the one image that the disk is.
   @SeededTest(1)
+  @Extended
   void soItIsOnExternalStorage(RandomGenerator random) throws IOException {
     killApplies(random, "external");
   }

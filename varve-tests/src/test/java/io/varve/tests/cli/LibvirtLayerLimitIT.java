@@ -3,6 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
 @Tag("interop")
 class LibvirtLayerLimitIT {
   @Test
+  @Extended
   void theLimitIsAnnounced() throws IOException {
     try (LibvirtDaemon daemon = LibvirtDaemon.start();
         LibvirtBed bed = new LibvirtBed(daemon)) {

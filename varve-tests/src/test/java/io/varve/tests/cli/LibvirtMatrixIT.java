@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,19 +64,22 @@ class LibvirtMatrixIT {
   }
 
   static Stream<Row> rows() {
-    return Stream.of(
-        new Row("tuned disks, one on virtio-scsi with an iothread", LibvirtMatrixIT::tunedDisks),
-        new Row("devices with host resources", LibvirtMatrixIT::hostResources)
-            .cloneNames("graphics vnc", "channel app", "channel pipe", "qemu:commandline")
-            .cloneLacks("/vnc.sock", "/console.log", "/app.sock", "/extra.sock", "52:54:00:47:11"),
-        new Row("a libvirt volume outside the pool", LibvirtMatrixIT::volumeOutside)
-            .snapshotNames("vdb", "volume.img")
-            .cloneNames("vdb")
-            .cloneLacks("volume.img"),
-        new Row("disks outside the pool", LibvirtMatrixIT::disksOutside)
-            .snapshotNames("vdb")
-            .cloneNames("vdb")
-            .cloneLacks("data.img"));
+    return Suite.sample(
+        Stream.of(
+            new Row(
+                "tuned disks, one on virtio-scsi with an iothread", LibvirtMatrixIT::tunedDisks),
+            new Row("devices with host resources", LibvirtMatrixIT::hostResources)
+                .cloneNames("graphics vnc", "channel app", "channel pipe", "qemu:commandline")
+                .cloneLacks(
+                    "/vnc.sock", "/console.log", "/app.sock", "/extra.sock", "52:54:00:47:11"),
+            new Row("a libvirt volume outside the pool", LibvirtMatrixIT::volumeOutside)
+                .snapshotNames("vdb", "volume.img")
+                .cloneNames("vdb")
+                .cloneLacks("volume.img"),
+            new Row("disks outside the pool", LibvirtMatrixIT::disksOutside)
+                .snapshotNames("vdb")
+                .cloneNames("vdb")
+                .cloneLacks("data.img")));
   }
 
   private static String tunedDisks(LibvirtBed bed) throws IOException {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.cli.demo.BootSector;
+import io.varve.testkit.Extended;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ScratchFileSystem;
@@ -88,6 +89,7 @@ class PackageIT {
   /// Images of three makers, clones, an upgrade that breaks one, a week by the clock, a copy, and a
   /// store that gets full: typed as in the guide, with what was installed and nothing else.
   @Test
+  @Extended
   void carriesAPersonThroughTheFirstHours() throws Exception {
     QemuTools.require();
     assumeTrue(
@@ -154,6 +156,7 @@ class PackageIT {
   /// In a container that boots systemd: the maintainer scripts, the timer, and what the commands
   /// need under the restrictions of the units (ssh, block devices, another user's QEMU).
   @Test
+  @Extended
   void unitsAllowWhatTheirCommandsNeed() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a container");
     requireTool("systemd-nspawn");
@@ -177,6 +180,7 @@ class PackageIT {
   }
 
   @Test
+  @Extended
   void lintianFindsNoError() throws Exception {
     requireTool("lintian");
     String found = run("lintian --no-cfg --fail-on none packages/*.deb", true);

@@ -77,7 +77,7 @@ class JobTreeIT {
   private Varve varve;
   private int names;
 
-  @SeededTest(20)
+  @SeededTest(8)
   void whateverIsDeletedAndHoweverJobsAreCutEveryNodeReadsAsBefore(
       RandomGenerator seeded, @TempDir(factory = MemoryFolder.class) Path folder)
       throws IOException {

@@ -8,6 +8,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.testkit.Extended;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.LibvirtDaemon;
@@ -55,6 +56,7 @@ class LiveKillIT {
   private int round;
 
   @SeededTest(1)
+  @Extended
   void aVmOfPlainQemuGoesOn(RandomGenerator random) throws IOException {
     try (PoolBed bed = PoolBed.onDisk(root, true, InstantSource.system())) {
       begin(bed);

@@ -20,13 +20,13 @@ class PoolTreeModelIT {
   private static final int LEAST_STEPS = 8;
   private static final int MOST_STEPS = 24;
 
-  @SeededTest(30)
+  @SeededTest(12)
   void aVirtualPoolIsWhatItsHistorySays(
       RandomGenerator random, @TempDir(factory = MemoryFolder.class) Path root) throws IOException {
     run(true, random, root);
   }
 
-  @SeededTest(30)
+  @SeededTest(12)
   void anExternalPoolIsWhatItsHistorySays(
       RandomGenerator random, @TempDir(factory = MemoryFolder.class) Path root) throws IOException {
     run(false, random, root);

@@ -4,6 +4,7 @@ package io.varve.tests.engine;
 import static io.varve.testkit.ThreeHosts.MOUNT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Extended;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Two hosts on real GlusterFS, which by default caches file sizes for a second.
+@Extended
 class UnsafeMountIT {
   private static final String VARVE =
       Path.of(System.getProperty("varve.home"), "bin/varve").toString();

@@ -16,6 +16,7 @@ import io.varve.testkit.GuestOp.TakeSnapshot;
 import io.varve.testkit.GuestOp.Write;
 import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.Stamp;
+import io.varve.testkit.Suite;
 import io.varve.tests.image.CrashRun.Step;
 import java.io.EOFException;
 import java.io.IOException;
@@ -38,10 +39,11 @@ class ReceivedSnapshotCrashTest {
 
   /// Layouts that differ in how indexes are written, and can count a few snapshots.
   static Stream<ImageShape> shapes() {
-    return Stream.of(
-        new ImageShape(3, 9, 4, false),
-        new ImageShape(2, 12, 4, false),
-        new ImageShape(3, 14, 3, true));
+    return Suite.sample(
+        Stream.of(
+            new ImageShape(3, 14, 3, true),
+            new ImageShape(3, 9, 4, false),
+            new ImageShape(2, 12, 4, false)));
   }
 
   private void cut(ImageShape shape, Step... steps) throws IOException {

@@ -11,6 +11,7 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
+import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -110,6 +111,7 @@ class DomainSnapshotsIT {
 
   /// The process ends, and another one is started, which cannot read the memory.
   @Test
+  @Extended
   void aGuestWhoseMemoryDoesNotFitStartsAnew() throws Exception {
     try (RunningVm vm = connect()) {
       List<VmDisk> disks = vm.disks();
