@@ -76,7 +76,7 @@ export function RestoreDialog() {
       <Checkbox label="Start it at once, and copy while it runs" {...liveInput} />
       <Checkbox
         label="Trust its definition"
-        description="Keeps host paths and devices. Whoever can write the replica then controls this host."
+        description="Keeps host paths and devices. Anyone who can write the replica then controls this host."
         {...trustInput}
       />
       {plan}

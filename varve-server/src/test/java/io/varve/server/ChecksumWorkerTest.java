@@ -40,9 +40,7 @@ class ChecksumWorkerTest {
       ChecksumWorker worker = new ChecksumWorker(varve, log::add, Duration.ofMillis(10));
       worker.start();
       try {
-        while (Integrity.of(varve).status("p").pending() > 0) {
-          Thread.sleep(10);
-        }
+        ServerBed.await(() -> Integrity.of(varve).status("p").pending() == 0);
       } finally {
         worker.end();
       }

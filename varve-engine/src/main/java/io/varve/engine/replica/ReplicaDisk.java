@@ -13,12 +13,14 @@ import org.jspecify.annotations.Nullable;
 /// @param current the id of the snapshot that the source was on at the last complete transfer. See
 ///   [ReplicaInventory#isCurrentUnreadable]
 /// @param snapshots parents before their children
+/// @param unreadable the names of the snapshots that are left out because their files are damaged
 public record ReplicaDisk(
     String name,
     @Nullable UUID source,
     @Nullable String vm,
     @Nullable UUID current,
-    List<ReplicaSnapshot> snapshots) {
+    List<ReplicaSnapshot> snapshots,
+    List<String> unreadable) {
   public Optional<ReplicaSnapshot> snapshot(@Nullable UUID id) {
     return snapshots.stream().filter(each -> each.id().equals(id)).findFirst();
   }

@@ -81,6 +81,13 @@ final class ReplicaVerification {
         if (pairs.stream().map(Pair::replica).distinct().anyMatch(inventory::isCurrentUnreadable)) {
           failed(disk.name(), to, null, "the replica's current snapshot cannot be read");
         }
+        if (request.all()) {
+          pairs.stream()
+              .map(Pair::replica)
+              .distinct()
+              .flatMap(replica -> replica.unreadable().stream())
+              .forEach(name -> failed(disk.name(), to, name, "it cannot be read in the replica"));
+        }
         for (Pair pair : request.all() || pairs.isEmpty() ? pairs : List.of(pairs.getLast())) {
           compare(here, disk.name(), there, to, pair);
         }

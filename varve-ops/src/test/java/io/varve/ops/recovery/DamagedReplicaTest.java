@@ -95,6 +95,25 @@ class DamagedReplicaTest {
   }
 
   @Test
+  void verifyingAllFailsIfASnapshotOnASideBranchIsUnreadable() throws IOException {
+    bed.varve().snapshots().revert(DiskAddress.parse("main/shop@first"), null);
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    damage("second", HEADER);
+    assertThat(bed.call(CopyOperations.VERIFY, new VerifyReplicas("main/shop", null, false)).ok())
+        .isTrue();
+    assertThat(
+            bed.call(CopyOperations.VERIFY, new VerifyReplicas("main/shop", null, true)).toString())
+        .contains("snapshot=second", "cannot be read", "ok=false");
+  }
+
+  @Test
+  void aReplicaWithoutAReadableSnapshotIsReportedAsDamaged() throws IOException {
+    damage("second", HEADER);
+    damage("first", HEADER);
+    assertThatThrownBy(() -> restore(null)).hasMessageContaining("cannot be read");
+  }
+
+  @Test
   void anOlderSnapshotIsRestoredOnlyOnRequest() throws IOException {
     damage("second", HEADER);
     assertThatThrownBy(() -> restore(null)).hasMessageContaining("cannot be read");

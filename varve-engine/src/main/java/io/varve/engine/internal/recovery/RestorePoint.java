@@ -157,6 +157,11 @@ record RestorePoint(
               snapshot.size(),
               Names.check("disk", name)));
       chosen.add(snapshot);
+      disk.unreadable()
+          .forEach(each ->
+              warnings.add(
+                  "%s@%s is damaged in the replica, and is not restored"
+                      .formatted(disk.name(), each)));
       disk.snapshots().forEach(each -> names.add(each.name()));
       disk.snapshot(disk.current())
           .filter(current -> !named && !current.equals(snapshot))

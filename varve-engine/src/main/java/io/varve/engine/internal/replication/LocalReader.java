@@ -107,19 +107,23 @@ final class LocalReader implements ReplicaReader {
   public ReplicaInventory list() {
     return Problems.guard(() -> {
       Map<UUID, Listed> listed = new HashMap<>();
+      Map<Source, List<String>> unreadable = new HashMap<>();
       Map<Source, List<Listed>> byDisk = new LinkedHashMap<>();
       for (Source disk : sources.run()) {
-        List<Listed> own = storageSnapshots(disk);
+        List<String> damaged = new ArrayList<>();
+        List<Listed> own = storageSnapshots(disk, damaged);
         if (disk.all) {
           own.addAll(computeSnapshots(disk));
         }
-        if (disk.all || !own.isEmpty()) {
+        if (disk.all || !own.isEmpty() || (disk.row != null && !damaged.isEmpty())) {
+          unreadable.put(disk, damaged);
           own.forEach(each -> listed.put(each.snapshot.id(), each));
           byDisk.put(disk, own);
         }
       }
       List<ReplicaDisk> disks = new ArrayList<>();
-      byDisk.forEach((disk, own) -> disks.add(disk(disk, own, listed.keySet())));
+      byDisk.forEach((disk, own) ->
+          disks.add(disk(disk, own, listed.keySet(), unreadable.getOrDefault(disk, List.of()))));
       Map<UUID, SavedVmState> states = new HashMap<>();
       List<ReplicaState> offers = states(listed, states);
       index = new Index(listed, states);
@@ -129,7 +133,9 @@ final class LocalReader implements ReplicaReader {
 
   /// Reads only headers, so that a listing takes the same time for any disk size. A damaged layer
   /// is left out with a warning, because a restore may not need it.
-  private List<Listed> storageSnapshots(Source disk) {
+  ///
+  /// @param damaged receives the names of those snapshots
+  private List<Listed> storageSnapshots(Source disk, List<String> damaged) {
     List<Listed> own = new ArrayList<>();
     for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.found.disk().id()))) {
       if (row.kind() != SnapshotKind.STORAGE) {
@@ -157,6 +163,7 @@ final class LocalReader implements ReplicaReader {
         if (disk.all) {
           throw Problems.of(e);
         }
+        damaged.add(row.name());
         context.warn("snapshot %s@%s cannot be read".formatted(disk.name, row.name()), e);
       }
     }
@@ -191,7 +198,8 @@ final class LocalReader implements ReplicaReader {
     return context.read(tx -> RemarkRow.of(tx, disk.found.disk(), snapshot));
   }
 
-  private ReplicaDisk disk(Source source, List<Listed> own, Set<UUID> listed) {
+  private ReplicaDisk disk(
+      Source source, List<Listed> own, Set<UUID> listed, List<String> unreadable) {
     List<ReplicaSnapshot> snapshots = new ArrayList<>();
     UUID current = below(source.found.disk().activeLayer(), listed);
     for (Listed each : own) {
@@ -212,7 +220,8 @@ final class LocalReader implements ReplicaReader {
         sender == null ? null : sender.disk(),
         row == null ? null : row.vm(),
         exists ? base : current,
-        TreeFetch.parentsFirst(snapshots));
+        TreeFetch.parentsFirst(snapshots),
+        unreadable);
   }
 
   /// The nearest listed snapshot that a layer is backed by.

@@ -110,6 +110,9 @@ final class ReadServer {
             each.description(),
             each.automatic());
       }
+      for (String name : disk.unreadable()) {
+        wire.line("unreadable", name);
+      }
     }
     for (ReplicaState state : inventory.states()) {
       StateOffers.write(wire, state);

@@ -101,7 +101,9 @@ final class RemoteReader implements ReplicaReader {
                       line.idOrNull(2),
                       line.textOrNull(3),
                       line.idOrNull(4),
+                      new ArrayList<>(),
                       new ArrayList<>()));
+          case "unreadable" -> disks.getLast().unreadable().add(line.name(1));
           case "snapshot" -> disks.getLast().snapshots().add(snapshot(line));
           default -> listed.add(StateOffers.read(wire, line.expect("state")));
         }
