@@ -10,10 +10,13 @@ module io.varve.ffi {
 
   exports io.varve.ffi;
   exports io.varve.ffi.aio to
+      io.varve.vhost,
       io.varve.image;
   exports io.varve.ffi.internal to
       io.varve.engine,
       io.varve.image;
+  exports io.varve.ffi.ipc to
+      io.varve.vhost;
   exports io.varve.ffi.libvirt to
       io.varve.vm;
   exports io.varve.ffi.socket to

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The server: disks over NBD, and the HTTP API on a unix socket.
+/// The server: disks over NBD and vhost-user-blk, and the HTTP API on a unix socket.
 @org.jspecify.annotations.NullMarked
 // The command line is built after it.
 @SuppressWarnings("module")
@@ -9,6 +9,7 @@ module io.varve.server {
   requires transitive io.varve.engine;
   requires io.varve.nbd;
   requires transitive io.varve.ops;
+  requires io.varve.vhost;
   requires io.prometheus.metrics.config;
   requires io.prometheus.metrics.model;
   requires io.prometheus.writer.text;

@@ -4,5 +4,8 @@
 @org.jspecify.annotations.NullMarked
 module io.varve.vhost {
   requires static transitive org.jspecify;
+  requires io.varve.ffi;
   requires transitive io.varve.image;
+
+  exports io.varve.vhost;
 }

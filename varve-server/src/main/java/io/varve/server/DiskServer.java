@@ -10,6 +10,7 @@ import io.varve.server.client.ServeLink;
 import io.varve.server.disk.DiskService;
 import io.varve.server.disk.ExportManager;
 import io.varve.server.frontend.NbdExports;
+import io.varve.server.frontend.VhostExports;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
@@ -22,7 +23,8 @@ import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// A running server: NBD on one unix socket, the API on another.
+/// A running server: NBD on one Unix socket, the API on another, and a vhost-user socket for each
+/// disk.
 public final class DiskServer implements Closeable {
 
   /// A client waits for a verb that has its disk, and for a disk of many layers to open.
@@ -32,16 +34,21 @@ public final class DiskServer implements Closeable {
   private static final int MOST_CONNECTIONS = 4000;
 
   private final DiskService disks;
-  private final NbdServer nbd;
+  private final Closeable frontEnds;
   private final ApiServer api;
   private final Path socket;
   private final Upkeep upkeep;
   private final Locks locks;
 
   private DiskServer(
-      DiskService disks, NbdServer nbd, ApiServer api, Path socket, Upkeep upkeep, Locks locks) {
+      DiskService disks,
+      Closeable frontEnds,
+      ApiServer api,
+      Path socket,
+      Upkeep upkeep,
+      Locks locks) {
     this.disks = disks;
-    this.nbd = nbd;
+    this.frontEnds = frontEnds;
     this.api = api;
     this.socket = socket;
     this.upkeep = upkeep;
@@ -87,22 +94,32 @@ public final class DiskServer implements Closeable {
     for (String word : options.words()) {
       disks.exports().add(word);
     }
-    NbdServer nbd = null;
+    Closeable frontEnds = () -> {};
     try {
       disks.start();
-      nbd =
+      NbdServer nbd =
           NbdServer.start(
               ServerOptions.unix(socket)
                   .withNotices(options.log())
                   .withHandshake(LONGEST_OPENING)
                   .withConnections(MOST_CONNECTIONS),
               new NbdExports(disks));
+      frontEnds = nbd;
       letIn(socket, options.group());
+      VhostExports vhost =
+          VhostExports.start(disks, socket, path -> letIn(path, options.group()), options.log());
+      frontEnds =
+          () -> {
+            try (nbd) {
+              vhost.close();
+            }
+          };
+      disks.listen(vhost);
       api.start(varve, disks);
       return new DiskServer(
-          disks, nbd, api, socket, Upkeep.start(varve, disks, options.log()), locks);
+          disks, frontEnds, api, socket, Upkeep.start(varve, disks, options.log()), locks);
     } catch (IOException | RuntimeException e) {
-      disks.stop(nbd == null ? () -> {} : nbd);
+      disks.stop(frontEnds);
       throw e;
     }
   }
@@ -183,7 +200,7 @@ public final class DiskServer implements Closeable {
     upkeep.end();
     try (locks;
         api) {
-      disks.stop(nbd);
+      disks.stop(frontEnds);
     }
   }
 }

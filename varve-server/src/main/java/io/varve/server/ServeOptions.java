@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param folder of the sockets; created if it is missing
 /// @param home the home directory
-/// @param group of users who may also be NBD clients, or null for none
+/// @param group of users who may also be clients of disks, or null for none
 /// @param log receives messages for the administrator
 /// @param words disks, pools and patterns to export in addition to those exported before
 /// @param clock for timeouts, token expiry and audit records

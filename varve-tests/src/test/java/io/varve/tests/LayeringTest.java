@@ -49,13 +49,14 @@ class LayeringTest {
           Map.entry("image", Set.of("ffi")),
           Map.entry("testkit", Set.of("ffi", "image")),
           Map.entry("nbd", Set.of("ffi", "image")),
+          Map.entry("vhost", Set.of("ffi", "image")),
           Map.entry("img", Set.of("ffi", "image", "nbd")),
           Map.entry("engine", Set.of("ffi", "image")),
           Map.entry("catalog", Set.of("image", "engine")),
           Map.entry("vm", Set.of("ffi", "image", "engine")),
           Map.entry("api", Set.of()),
           Map.entry("ops", Set.of("ffi", "image", "nbd", "engine", "api")),
-          Map.entry("server", Set.of("ffi", "image", "nbd", "engine", "api", "ops")),
+          Map.entry("server", Set.of("ffi", "image", "nbd", "vhost", "engine", "api", "ops")),
           Map.entry("cli", Set.of("image", "img", "engine", "catalog", "api", "ops", "server")));
 
   /// The rooms of the engine from the lowest to the highest; each may know those before it. The one
@@ -109,8 +110,8 @@ class LayeringTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "ffi", "image", "testkit", "nbd", "img", "engine", "catalog", "vm", "api", "ops", "server",
-        "cli"
+        "ffi", "image", "testkit", "nbd", "vhost", "img", "engine", "catalog", "vm", "api", "ops",
+        "server", "cli"
       })
   void eachModuleKnowsOnlyThoseBelow(String module) {
     String[] others =
@@ -186,7 +187,8 @@ class LayeringTest {
             .resideInAPackage("io.varve.server.disk..")
             .should()
             .dependOnClassesThat(
-                resideInAnyPackage("io.varve.nbd..", "io.varve.server.frontend..")));
+                resideInAnyPackage(
+                    "io.varve.nbd..", "io.varve.vhost..", "io.varve.server.frontend..")));
   }
 
   @Test
@@ -229,7 +231,7 @@ class LayeringTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"ffi", "image", "testkit", "nbd", "img"})
+  @ValueSource(strings = {"ffi", "image", "testkit", "nbd", "vhost", "img"})
   void theLibrariesStandAlone(String module) {
     Stream.of(JSON, SQL, HTTP, LOGGING)
         .forEach(libraries ->

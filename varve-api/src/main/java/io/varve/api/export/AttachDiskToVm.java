@@ -11,4 +11,5 @@ public record AttachDiskToVm(
     @Doc("A disk, optionally with @SNAPSHOT.") String disk,
     @AdminOnly @Doc("A registered VM or a libvirt domain whose definition is changed too.")
         @Nullable String vm,
-    @Doc("Also change the devices of the running VM.") boolean live) {}
+    @Doc("Also change the devices of the running VM.") boolean live,
+    @Doc("Use vhost-user-blk instead of NBD.") boolean vhost) {}

@@ -9,8 +9,10 @@ import org.jspecify.annotations.Nullable;
 @Doc("An export, and how a VM uses it.")
 public record AttachedDisk(
     String disk,
-    String uri,
+    @Doc("The NBD address, whatever the protocol.") String uri,
+    @Doc("The protocol that socket, qemu and libvirt are for: nbd or vhost.") String protocol,
     String socket,
+    @Doc("The disk's vhost-user socket, if it has one.") @Nullable String vhostSocket,
     long size,
     boolean writable,
     int clients,

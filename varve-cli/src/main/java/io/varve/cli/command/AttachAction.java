@@ -17,6 +17,10 @@ import picocli.CommandLine.Parameters;
       "Prints the NBD address, the QEMU options and the libvirt disk element to use.",
       "Snapshots are exported read-only. Exports persist across server restarts.",
       "",
+      "With --vhost, the settings are for vhost-user-blk. It is faster than NBD,",
+      "because the server reads the guest's requests from shared memory. The VM needs",
+      "shared memory, and libvirt cannot throttle, resize or snapshot such a disk.",
+      "",
       "With --vm, Varve changes the VM's libvirt definition instead: from its next",
       "start, the VM gets the disk from the server. If the VM has the disk as a file,",
       "the device stays the same to the guest. The command fails if QEMU's user may not",
@@ -29,6 +33,7 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve attach shop",
+      "  varve attach shop --vhost",
       "  varve attach shop@monday     # read-only",
     })
 final class AttachAction extends Action {
@@ -44,9 +49,13 @@ final class AttachAction extends Action {
   @Option(names = "--live", description = "with --vm: also hot-plug it into the running VM")
   boolean live;
 
+  @Option(names = "--vhost", description = "use vhost-user-blk instead of NBD")
+  boolean vhost;
+
   @Override
   void run(Session session) {
-    AttachedDisk result = session.call(ExportOperations.ATTACH, new AttachDisk(disk, vm, live));
+    AttachedDisk result =
+        session.call(ExportOperations.ATTACH, new AttachDisk(disk, vm, live, vhost));
     for (long process : result.refused()) {
       session.note(
           "! process %d cannot reconnect: the disk has changed since it was disconnected. Stop that process and start its VM again"

@@ -2,11 +2,26 @@
 package io.varve.cli.command;
 
 import io.varve.api.export.AttachedDisk;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.image.words.ShellWord;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// The output of `attach`.
 record AttachText(AttachedDisk result) {
+  private static final String SHARED_MEMORY =
+      """
+
+      The VM's memory must be shared. QEMU, with the SIZE of -m:
+        -object memory-backend-memfd,id=ram,size=SIZE,share=on \\
+        -machine memory-backend=ram
+
+      libvirt, in <domain>:
+        <memoryBacking><source type='memfd'/><access mode='shared'/></memoryBacking>
+
+      Before QEMU 9.2, write reconnect=1 instead of reconnect-ms=200.
+      """;
+
   /// A suffix that states when a change of the stored definition takes effect.
   static String when(boolean restartNeeded) {
     return restartNeeded ? ", after a shutdown and start" : "";
@@ -14,9 +29,15 @@ record AttachText(AttachedDisk result) {
 
   /// Without `--vm`.
   List<String> settings() {
+    return result.protocol().equals(VhostSockets.PROTOCOL)
+        ? Stream.concat(settings(result.socket()).stream(), SHARED_MEMORY.lines()).toList()
+        : settings(result.uri());
+  }
+
+  private List<String> settings(String address) {
     return String.join(
             "\n",
-            result.uri(),
+            address,
             "",
             "QEMU:",
             "  " + String.join(" \\\n  ", result.qemu()),

@@ -3,6 +3,7 @@ package io.varve.engine.serve;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.AtomicFile;
 import io.varve.image.words.ShellWord;
@@ -23,6 +24,8 @@ public final class ExportConfig {
 
   /// Replaced as a whole.
   private volatile List<String> words;
+
+  private volatile Runnable onChange = () -> {};
 
   private ExportConfig(Path file, List<String> words) {
     this.file = file;
@@ -49,6 +52,26 @@ public final class ExportConfig {
     return words;
   }
 
+  /// The disks and snapshots that are exported by name.
+  public List<DiskAddress> addresses() {
+    List<DiskAddress> addresses = new ArrayList<>();
+    for (String word : words) {
+      try {
+        if (word.indexOf('/') >= 0 && !isPattern(word)) {
+          addresses.add(DiskAddress.parse(word));
+        }
+      } catch (InvalidRequestException _) {
+        // A line that was edited by hand, and matches no disk.
+      }
+    }
+    return addresses;
+  }
+
+  /// Sets the action that runs after each change. It must not change the entries.
+  public void onChange(Runnable action) {
+    onChange = action;
+  }
+
   /// @param word `pool/disk`, `pool/disk@snapshot`, the name of a pool, or one of these with `*`
   ///   and `?`
   public synchronized void add(String word) throws IOException {
@@ -72,6 +95,7 @@ public final class ExportConfig {
   private void store(List<String> next) throws IOException {
     AtomicFile.of(file).write(next.stream().map(word -> word + "\n").collect(Collectors.joining()));
     words = List.copyOf(next);
+    onChange.run();
   }
 
   /// True if a disk is exported. Its snapshots then are too, read-only.

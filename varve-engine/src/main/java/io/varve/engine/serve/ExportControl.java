@@ -11,11 +11,18 @@ import org.jspecify.annotations.Nullable;
 /// Changes which disks a server exports. Thread-safe; throws [io.varve.engine.VarveException].
 public interface ExportControl {
   /// @param disk the address of a disk or snapshot, which is also its export name
-  /// @param socket where clients connect
+  /// @param socket where NBD clients connect
+  /// @param vhostSocket where vhost-user clients connect; null unless the disk is exported by name
   /// @param refused processes that do not get the disk back, because it has changed since they were
   ///   disconnected; only [#attach] reports them
   record Export(
-      String disk, Path socket, long size, boolean writable, int clients, List<Long> refused) {}
+      String disk,
+      Path socket,
+      @Nullable Path vhostSocket,
+      long size,
+      boolean writable,
+      int clients,
+      List<Long> refused) {}
 
   List<Export> list();
 

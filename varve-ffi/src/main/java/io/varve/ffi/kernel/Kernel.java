@@ -86,6 +86,10 @@ public final class Kernel {
 
   private Kernel() {}
 
+  static Gate gate() {
+    return GATE;
+  }
+
   /// True if calls go through the library of the launchers.
   static boolean usesShim() {
     return GATE instanceof ShimGate;

@@ -49,7 +49,7 @@ record ClientSettings(ExportControl.Export export) {
         .strip();
   }
 
-  private static String escaped(String text) {
+  static String escaped(String text) {
     return text.replace("&", "&amp;").replace("<", "&lt;").replace("'", "&apos;");
   }
 }

@@ -16,12 +16,14 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.dispatch.Authorization;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Lists and adds exports. A VM's definition is changed by the process that runs the handler, since
@@ -36,7 +38,8 @@ public final class ExportHandlers {
         ExportOperations.ATTACH_TO_VM,
         (request, context) -> {
           String disk = word(request.pool(), request.disk());
-          return attach(new AttachDisk(disk, request.vm(), request.live()), context);
+          return attach(
+              new AttachDisk(disk, request.vm(), request.live(), request.vhost()), context);
         });
     Handler<DetachDisk, DetachedDisk> detach =
         (request, context) ->
@@ -81,6 +84,7 @@ public final class ExportHandlers {
                 export.disk(),
                 new ClientSettings(export).uri(),
                 export.socket().toString(),
+                Objects.toString(export.vhostSocket(), null),
                 export.size(),
                 export.writable(),
                 export.clients()))
@@ -102,6 +106,10 @@ public final class ExportHandlers {
           "`vm` takes a disk, not a snapshot", "omit `vm` and use the printed options");
     }
     requireVm(request.live(), vm);
+    if (vm != null && request.vhost()) {
+      throw ApiException.usage(
+          "`vhost` does not work with `vm`", "omit `vm` and use the printed options");
+    }
     DiskHost host = DiskHost.of(context.varve());
     ExportControl server = host.exports();
     // Resolved here, where only the caller's pools are visible.
@@ -109,13 +117,15 @@ public final class ExportHandlers {
         ExportConfig.isPattern(request.disk())
             ? request.disk()
             : host.find(DiskAddress.parse(request.disk())).address().toString();
-    if (vm == null) {
-      return result(server.attach(disk), null, Change.NONE);
+    if (vm == null && !request.vhost()) {
+      return result(server.attach(disk), null, null, Change.NONE);
     }
     boolean existed = server.list().stream().anyMatch(each -> each.disk().equals(disk));
     ExportControl.Export export = server.attach(disk);
     try {
-      return result(export, vm, change(host, vm, export, request.live()));
+      VhostSettings vhost = request.vhost() ? VhostSettings.of(export) : null;
+      return result(
+          export, vhost, vm, vm == null ? Change.NONE : change(host, vm, export, request.live()));
     } catch (VarveException e) {
       if (!existed) {
         undo(server, disk, e);
@@ -159,19 +169,25 @@ public final class ExportHandlers {
     return new Change(defined.device(), false, null, null, defined.running(), defined.free());
   }
 
+  /// @param vhost null for NBD
   private static AttachedDisk result(
-      ExportControl.Export export, @Nullable String vm, Change change) {
+      ExportControl.Export export,
+      @Nullable VhostSettings vhost,
+      @Nullable String vm,
+      Change change) {
     ClientSettings settings = new ClientSettings(export);
     return new AttachedDisk(
         export.disk(),
         settings.uri(),
-        export.socket().toString(),
+        vhost == null ? "nbd" : VhostSockets.PROTOCOL,
+        (vhost == null ? export.socket() : vhost.socket()).toString(),
+        Objects.toString(export.vhostSocket(), null),
         export.size(),
         export.writable(),
         export.clients(),
         export.refused(),
-        settings.qemu(),
-        settings.libvirt(),
+        vhost == null ? settings.qemu() : vhost.qemu(),
+        vhost == null ? settings.libvirt() : vhost.libvirt(),
         vm,
         change.device,
         change.live,

@@ -59,7 +59,7 @@ final class VmCloning {
     for (CloneOutcome made : clone.disks()) {
       String disk = made.disk().address();
       try {
-        ExportHandlers.attach(new AttachDisk(disk, clone.name(), false), context);
+        ExportHandlers.attach(new AttachDisk(disk, clone.name(), false, false), context);
       } catch (IOException | VarveException | ApiException e) {
         all = false;
         warnings.add(

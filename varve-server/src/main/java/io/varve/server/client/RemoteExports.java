@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// The exports of a server in another process.
 final class RemoteExports implements ExportControl {
@@ -42,6 +43,7 @@ final class RemoteExports implements ExportControl {
             new Export(
                 each.disk(),
                 Path.of(each.socket()),
+                optionalPath(each.vhostSocket()),
                 each.size(),
                 each.writable(),
                 each.clients(),
@@ -51,10 +53,11 @@ final class RemoteExports implements ExportControl {
 
   @Override
   public Export attach(String disk) {
-    AttachedDisk result = send(ExportOperations.ATTACH, new AttachDisk(disk, null, false));
+    AttachedDisk result = send(ExportOperations.ATTACH, new AttachDisk(disk, null, false, false));
     return new Export(
         result.disk(),
         Path.of(result.socket()),
+        optionalPath(result.vhostSocket()),
         result.size(),
         result.writable(),
         result.clients(),
@@ -72,6 +75,10 @@ final class RemoteExports implements ExportControl {
                 new DetachDisk(
                     word.substring(0, slash), word.substring(slash + 1), force, null, false));
     return result.servedBy();
+  }
+
+  private static @Nullable Path optionalPath(@Nullable String path) {
+    return path == null ? null : Path.of(path);
   }
 
   private <Q extends Record, R> R send(Operation<Q, R> operation, Q request) {

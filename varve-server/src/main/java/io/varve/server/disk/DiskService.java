@@ -44,6 +44,7 @@ public final class DiskService implements ServerEndpoint {
   private final GuestReverts reverts;
   private final AttachmentMonitor monitor;
   private final TakenDisks taken;
+  private final SocketTable sockets;
   private final ExportManager exports;
   private final LocalWriter writer;
   private final Consumer<String> log;
@@ -103,9 +104,18 @@ public final class DiskService implements ServerEndpoint {
         new AttachmentMonitor(
             host.attachments(), table, settings.clock, log, paused::connectionsEnded);
     this.taken = new TakenDisks(host.attachments(), table, config, log);
+    this.sockets = new SocketTable(config, settings.socket, log);
+    config.onChange(sockets::update);
     this.exports =
         new ExportManager(
-            varve, config, table, admission, settings.socket, paused::connectionsEnded);
+            varve,
+            config,
+            table,
+            admission,
+            incoming,
+            settings.socket,
+            sockets,
+            paused::connectionsEnded);
     this.writer = new LocalWriter(host, table, reverts, monitor);
   }
 
@@ -124,6 +134,11 @@ public final class DiskService implements ServerEndpoint {
     }
     host.announce(table.server());
     host.register(table.server(), this);
+  }
+
+  /// Creates the disks' own sockets, and keeps them in step with the exports until [#stop].
+  public void listen(SocketTable.FrontEnd frontEnd) {
+    sockets.use(frontEnd);
   }
 
   /// Gives a client the disk or snapshot with this name: `pool/disk`, `disk` if only one pool has
@@ -219,6 +234,7 @@ public final class DiskService implements ServerEndpoint {
   public void reconcile() throws IOException {
     taken.cleanUp();
     monitor.reconcile();
+    exports.syncSockets();
   }
 
   /// See [DiskHost#removeOrphanedLogs].
@@ -279,6 +295,7 @@ public final class DiskService implements ServerEndpoint {
   /// @param frontEnds closes all connections, and returns when they have released their devices
   public void stop(Closeable frontEnds) throws IOException {
     table.beginStop();
+    sockets.use(null);
     try {
       incoming.stop();
       outgoing.stop();

@@ -15,6 +15,7 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.image.threads.Together;
 import io.varve.image.words.ShellWord;
 import io.varve.nbd.Export;
@@ -35,6 +36,8 @@ public final class ExportManager implements ExportControl {
   private final OpenDiskTable table;
   private final ClientAdmission admission;
   private final Path socket;
+  private final SocketTable sockets;
+  private final IncomingDisks incoming;
   private final Runnable onEvicted;
 
   ExportManager(
@@ -42,7 +45,9 @@ public final class ExportManager implements ExportControl {
       ExportConfig config,
       OpenDiskTable table,
       ClientAdmission admission,
+      IncomingDisks incoming,
       Path socket,
+      SocketTable sockets,
       Runnable onEvicted) {
     this.varve = varve;
     this.host = DiskHost.of(varve);
@@ -50,7 +55,9 @@ public final class ExportManager implements ExportControl {
     this.config = config;
     this.table = table;
     this.admission = admission;
+    this.incoming = incoming;
     this.socket = socket;
+    this.sockets = sockets;
     this.onEvicted = onEvicted;
   }
 
@@ -80,7 +87,13 @@ public final class ExportManager implements ExportControl {
     OpenDisk open = table.find(host.find(address).key());
     int clients = open == null ? 0 : open.clients();
     return new Export(
-        address.toString(), socket, size, address.snapshot() == null, clients, refused);
+        address.toString(),
+        socket,
+        sockets.find(address),
+        size,
+        address.snapshot() == null,
+        clients,
+        refused);
   }
 
   @Override
@@ -142,11 +155,19 @@ public final class ExportManager implements ExportControl {
     config.add(pool || ExportConfig.isPattern(word) ? word : find(word).address().toString());
   }
 
-  /// Exports a disk that moves to this host, unless an entry covers it already.
+  /// Exports a disk that moves to this host, unless an entry covers it already. A disk that is
+  /// attached over vhost-user needs its own entry, for its socket.
   public void ensure(DiskAddress disk) throws IOException {
-    if (!config.has(disk)) {
+    if (!config.has(disk)
+        || attachments.list(disk).stream()
+            .anyMatch(row -> row.protocol().equals(VhostSockets.PROTOCOL))) {
       config.add(disk.toString());
     }
+  }
+
+  /// Gives the disks that are migrating to this host their vhost-user sockets.
+  public void syncSockets() {
+    sockets.setIncoming(incoming.disks());
   }
 
   /// Removes the entry of a disk that moves to another host. Its clients stay connected.

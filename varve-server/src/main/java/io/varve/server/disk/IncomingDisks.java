@@ -84,6 +84,17 @@ public final class IncomingDisks {
         : null;
   }
 
+  /// The served disks that are migrating to this host.
+  Set<DiskAddress> disks() {
+    return sources == null
+        ? Set.of()
+        : migrations.list().stream()
+            .filter(migration -> migration.target().id().equals(self().host()))
+            .flatMap(migration -> migration.servedDisks().stream())
+            .map(Migration.Disk::address)
+            .collect(Collectors.toSet());
+  }
+
   /// Like [#migration], but begins one if the process is a QEMU that waits for a guest, and another
   /// host serves the disk.
   @Nullable Migration route(DiskHost.Known known, ClientProcess process) throws IOException {

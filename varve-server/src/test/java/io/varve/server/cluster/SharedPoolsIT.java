@@ -135,7 +135,7 @@ class SharedPoolsIT {
   }
 
   private static NbdClient connect(Node host, String disk) throws IOException {
-    host.call(ExportOperations.ATTACH, new AttachDisk("main/" + disk, null, false));
+    host.call(ExportOperations.ATTACH, new AttachDisk("main/" + disk, null, false, false));
     String uri = "nbd+unix:///main/%s?socket=%s".formatted(disk, host.server().socket());
     return NbdClient.open(NbdAddress.parse(uri), ClientOptions.readWrite());
   }
