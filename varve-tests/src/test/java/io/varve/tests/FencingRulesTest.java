@@ -31,7 +31,7 @@ class FencingRulesTest {
           "DiskWriters",
           "ExportConfig",
           "FollowFiles",
-          "FreezeNote",
+          "GuestMarker",
           "HomeRecords",
           "ImageFiles",
           "LegacyDisk",

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.vm.FreezeNote;
+import io.varve.engine.internal.vm.GuestMarker;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmRegistry;
@@ -111,7 +111,7 @@ final class GuestHostImpl implements GuestHost {
 
   @Override
   public List<String> thawLeft(Path socket) {
-    return Problems.guard(() -> FreezeNote.thawAllLeft(socket.resolveSibling(".")));
+    return Problems.guard(() -> GuestMarker.thawAllLeft(socket.resolveSibling(".")));
   }
 
   @Override

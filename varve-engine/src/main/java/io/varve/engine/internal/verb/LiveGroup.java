@@ -13,8 +13,8 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.vm.FreezeNote;
 import io.varve.engine.internal.vm.GuestAddress;
+import io.varve.engine.internal.vm.GuestMarker;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmConnector;
@@ -337,7 +337,7 @@ final class LiveGroup {
             .map(vm -> GuestAddress.parse(vm.address()))
             .orElse(null);
     if (served != null && diskNow(runners, args.text("device")) != null) {
-      FreezeNote.thawLeft(served);
+      GuestMarker.thawLeft(served);
     }
   }
 

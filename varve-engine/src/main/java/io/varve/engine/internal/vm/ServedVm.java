@@ -117,7 +117,7 @@ final class ServedVm implements RunningVm {
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     SwitchOutcome outcome =
         address != null && order.quiesce() && order.memory() == null
-            ? new FrozenSwitch(address, writer, guest(address), order.freezeTimeoutOrDefault())
+            ? new GuestSwitch(address, writer, guest(address), order.freezeTimeoutOrDefault())
                 .run(layers)
             : writer.switchTo(layers, order);
     return outcome.and(

@@ -21,10 +21,10 @@ import java.util.concurrent.TimeUnit;
 /// does not keep the guest frozen: the snapshot is that of a power cut then.
 ///
 /// @param guest the VM's own program
-record FrozenSwitch(
+record GuestSwitch(
     GuestAddress address, DiskWriter server, GuestControl guest, Duration freezeTimeout) {
   SwitchOutcome run(List<NewLayer> layers) throws VmException {
-    try (FreezeNote note = FreezeNote.take(address)) {
+    try (GuestMarker note = GuestMarker.take(address)) {
       if (note == null || (note.isSet() && !guest.thaw())) {
         throw new VmException(
             "the guest is still being thawed after an earlier snapshot",
@@ -41,7 +41,7 @@ record FrozenSwitch(
     }
   }
 
-  private SwitchOutcome run(List<NewLayer> layers, FreezeNote note) throws IOException {
+  private SwitchOutcome run(List<NewLayer> layers, GuestMarker note) throws IOException {
     Freeze freeze = guest.freeze();
     long start = System.nanoTime();
     CompletableFuture<SwitchOutcome> switched;

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The journal cannot do this. The server recovers a disk before it opens it, and a guest has to
 /// write to its disks in order to thaw.
-public final class FreezeNote implements Closeable {
+public final class GuestMarker implements Closeable {
   private static final String SUFFIX = ".frozen";
   private static final Duration BETWEEN_ATTEMPTS = Duration.ofMillis(50);
   private static final int ATTEMPTS = 120;
@@ -39,7 +39,7 @@ public final class FreezeNote implements Closeable {
   private final Path file;
   private final Fd fd;
 
-  private FreezeNote(Path file, Fd fd) {
+  private GuestMarker(Path file, Fd fd) {
     this.file = file;
     this.fd = fd;
   }
@@ -50,13 +50,13 @@ public final class FreezeNote implements Closeable {
   }
 
   /// Waits for a server that is thawing the guest. Null if another program keeps the lock.
-  static @Nullable FreezeNote take(GuestAddress vm) throws IOException {
+  static @Nullable GuestMarker take(GuestAddress vm) throws IOException {
     Path file = file(vm);
     if (Files.notExists(file)) {
       Ownership server = Ownership.of(vm.socket());
       server.giveTo(Files.createFile(file));
     }
-    FreezeNote note = take(file);
+    GuestMarker note = take(file);
     for (int i = 0; note == null && i < ATTEMPTS; i++) {
       Pause.REAL.pause(BETWEEN_ATTEMPTS);
       note = take(file);
@@ -64,12 +64,12 @@ public final class FreezeNote implements Closeable {
     return note;
   }
 
-  private static @Nullable FreezeNote take(Path file) throws IOException {
+  private static @Nullable GuestMarker take(Path file) throws IOException {
     Fd fd = Fd.open(file, 0, OpenFlag.WRITE, OpenFlag.NO_FOLLOW);
     boolean taken = false;
     try {
       taken = new FileLocks(fd).tryExclusive(0, 1);
-      return taken ? new FreezeNote(file, fd) : null;
+      return taken ? new GuestMarker(file, fd) : null;
     } finally {
       if (!taken) {
         fd.close();
@@ -124,7 +124,7 @@ public final class FreezeNote implements Closeable {
       return false;
     }
     try (RunningVm vm = reach(guest);
-        FreezeNote note = take(file)) {
+        GuestMarker note = take(file)) {
       if (note == null || !note.isSet() || (vm != null && !vm.thaw())) {
         return false;
       }
@@ -137,7 +137,7 @@ public final class FreezeNote implements Closeable {
   }
 
   private static boolean isLeft(Path file) throws IOException {
-    try (FreezeNote note = take(file)) {
+    try (GuestMarker note = take(file)) {
       return note != null && note.isSet();
     }
   }
