@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
-import org.jspecify.annotations.Nullable;
-
 /// A disk of a VM that an operation on the VM leaves out.
 ///
 /// @param device how the VM names it; empty if that is unknown
 /// @param source what it is, such as `network disk rbd:vms/data`
 /// @param writable false if the guest can only read it
 /// @param attached false if only the stored definition of a running VM has it
-/// @param served its address if it is a disk from `varve serve`, which is left out because the VM's
-///   other disks are files
-public record ExcludedDisk(
-    String device, String source, boolean writable, boolean attached, @Nullable String served) {
+public record ExcludedDisk(String device, String source, boolean writable, boolean attached) {
   /// A disk that the guest has now.
   public ExcludedDisk(String device, String source, boolean writable) {
-    this(device, source, writable, true, null);
+    this(device, source, writable, true);
   }
 
   /// True if the guest's memory may depend on changes to it.

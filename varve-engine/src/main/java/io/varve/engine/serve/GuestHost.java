@@ -57,7 +57,8 @@ public interface GuestHost {
   /// @param socket where it asks for its disks
   Pausing pausing(String domain, Path socket);
 
-  /// Thaws guests that a snapshot has left frozen, as far as they answer. Returns their addresses.
+  /// Resumes and thaws the guests of interrupted snapshots, as far as they answer. Returns their
+  /// addresses.
   ///
   /// @param socket where they ask for their disks
   List<String> thawLeft(Path socket);

@@ -7,9 +7,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 
-/// A disk that Varve's server gives to VMs, over NBD on a unix socket.
+/// A disk that Varve's server gives to VMs.
 ///
 /// @param name by which a client asks for it
+/// @param socket the server's NBD socket, or the disk's vhost-user socket
 /// @param files by which a VM may have it without the server: the newest layer, then those below
 public record GivenDisk(String name, Path socket, List<Path> files) {
   /// How long a VM waits for a server that starts anew.
@@ -17,6 +18,15 @@ public record GivenDisk(String name, Path socket, List<Path> files) {
 
   public GivenDisk {
     files = List.copyOf(files);
+  }
+
+  public boolean isVhost() {
+    return new ServedDisk("", name, socket).isVhost();
+  }
+
+  /// See [ServedDisk#nbdSocket].
+  public Path nbdSocket() {
+    return new ServedDisk("", name, socket).nbdSocket();
   }
 
   /// What QEMU calls a disk of the server where Varve names it.

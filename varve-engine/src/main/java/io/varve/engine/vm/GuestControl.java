@@ -11,9 +11,14 @@ public interface GuestControl {
   /// Whether the guest is running, paused or off.
   VmState state() throws VmException;
 
-  /// The disks that it gets over NBD from a unix socket. [DiskWriter#disks] omits them.
+  /// The disks that it gets from a unix socket. [DiskWriter#disks] omits them.
   default List<ServedDisk> served() throws VmException {
     return List.of();
+  }
+
+  /// True if other processes can map all its memory, which a vhost-user disk requires.
+  default boolean sharesMemory() throws VmException {
+    return false;
   }
 
   /// False if a request to one of [#served] fails at once when its connection has ended.

@@ -46,19 +46,21 @@ public interface ServingWriter extends DiskWriter {
   @Override
   default SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     if (order.memory() != null) {
-      throw new VmException(
-          "the VM's disks are served by varve serve, so QEMU cannot save its memory atomically with"
-              + " their snapshot",
-          "Omit --memory. Or let the VM open its files directly: shut it down, then varve detach"
-              + " DISK.");
+      throw noGuest("save its memory", "Omit --memory.");
     }
     if (order.quiesce()) {
-      throw new VmException(
-          "the VM is registered only by its disks, so Varve cannot reach its guest agent",
-          "Omit --quiesce. Or register its monitor: varve vm remove NAME, then varve vm add NAME"
-              + " --libvirt DOMAIN, or --qmp SOCKET.");
+      throw noGuest("reach its guest agent", "Omit --quiesce.");
     }
     return new SwitchOutcome(0, false, switchLayers(layers), List.of());
+  }
+
+  /// The refusal of an action that needs the guest's hypervisor.
+  static VmException noGuest(String action, String cure) {
+    return new VmException(
+        "the VM is registered only by its disks, so Varve cannot " + action,
+        cure
+            + " Or register its monitor: varve vm remove NAME, then varve vm add NAME --libvirt"
+            + " DOMAIN, or --qmp SOCKET.");
   }
 
   @Override

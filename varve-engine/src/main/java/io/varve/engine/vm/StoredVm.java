@@ -42,6 +42,11 @@ public interface StoredVm {
         "Start it with the options that varve attach prints.");
   }
 
+  /// The settings and features that [#take] would cost the disk, a phrase each.
+  default List<String> losses(GivenDisk disk) throws VmException {
+    return List.of();
+  }
+
   /// Removes the disk, whether the VM has it as an export or as a file.
   ///
   /// @return the name of the device; null if the VM did not have the disk

@@ -12,12 +12,27 @@ import org.jspecify.annotations.Nullable;
 /// @param memory where the memory of the same instant goes, a file that does not exist; null for
 ///   none
 /// @param freezeTimeout see [VmSnapshotSpec#freezeTimeout()]
+/// @param whilePaused runs after the switch, before the guest has run again. A hypervisor pauses
+///   the guest for it. Only for a VM with served disks, and never with `quiesce`
 public record SwitchOrder(
-    boolean quiesce, @Nullable Path memory, @Nullable Duration freezeTimeout) {
+    boolean quiesce,
+    @Nullable Path memory,
+    @Nullable Duration freezeTimeout,
+    @Nullable Step whilePaused) {
   public static final SwitchOrder PLAIN = new SwitchOrder(false, null);
+
+  /// Work of another writer that belongs to the same instant.
+  @FunctionalInterface
+  public interface Step {
+    void run() throws VmException;
+  }
 
   public SwitchOrder(boolean quiesce, @Nullable Path memory) {
     this(quiesce, memory, null);
+  }
+
+  public SwitchOrder(boolean quiesce, @Nullable Path memory, @Nullable Duration freezeTimeout) {
+    this(quiesce, memory, freezeTimeout, null);
   }
 
   /// The timeout for [Freeze#begin(Duration)].

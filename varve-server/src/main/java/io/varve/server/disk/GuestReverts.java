@@ -180,10 +180,10 @@ final class GuestReverts {
     }
   }
 
-  /// Thaws the guests that an interrupted snapshot left frozen.
+  /// Thaws and resumes the guests that an interrupted snapshot left frozen or paused.
   void thawAbandoned(Consumer<String> log) {
     for (String guest : guests.thawLeft(socket)) {
-      log.accept("a snapshot was interrupted: thawed the guest of %s".formatted(guest));
+      log.accept("a snapshot was interrupted: thawed or resumed the guest of %s".formatted(guest));
     }
   }
 

@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,8 +68,12 @@ record DefinedDisk(Element element) {
         .or(() -> Xml.child(layer, "source").flatMap(Volumes::file));
   }
 
-  /// Present if it is an NBD export on a unix socket.
+  /// Present if it is an NBD export on a unix socket, or has a vhost-user socket of Varve.
   Optional<ServedDisk> served() {
+    if (isVhost()) {
+      return Xml.child(element, "source")
+          .flatMap(source -> ServedDisk.ofVhost(device(), Path.of(source.getAttribute("path"))));
+    }
     return Xml.child(element, "source")
         .filter(source -> source.getAttribute("protocol").equals("nbd"))
         .flatMap(source ->
@@ -80,18 +85,31 @@ record DefinedDisk(Element element) {
                         device(), source.getAttribute("name"), Path.of(socket), writable())));
   }
 
-  /// True if it comes from that server.
+  boolean isVhost() {
+    return element.getAttribute("type").equals("vhostuser");
+  }
+
+  /// True if it comes from that server, over either protocol.
   boolean comesFrom(GivenDisk disk) {
     return served()
-        .filter(own -> own.name().equals(disk.name()) && own.socket().equals(disk.socket()))
+        .filter(own -> own.name().equals(disk.name()) && own.nbdSocket().equals(disk.nbdSocket()))
         .isPresent();
   }
 
-  /// Switches the disk to the server's NBD export. Settings that libvirt accepts only for a qcow2
-  /// file are saved for [#giveBack].
-  void takeFrom(GivenDisk disk) {
+  /// Switches the disk to the server's export. Settings that libvirt accepts only for a qcow2 file
+  /// are saved for [#giveBack].
+  ///
+  /// @throws VmException if it cannot be a vhost-user disk
+  void takeFrom(GivenDisk disk) throws VmException {
+    if (served().isPresent() && isVhost() != disk.isVhost()) {
+      giveBack(disk.files().getFirst());
+    }
     if (file().isPresent()) {
-      new SavedDiskSettings(element).save(disk.name());
+      new SavedDiskSettings(element).save(disk.name(), disk.isVhost());
+    }
+    if (disk.isVhost()) {
+      VhostSettings.apply(this, disk.socket());
+      return;
     }
     element.setAttribute("type", "network");
     Xml.remove(element, "source");
@@ -121,6 +139,10 @@ record DefinedDisk(Element element) {
 
   /// Makes a served disk connect to another socket.
   void useSocket(Path socket) {
+    if (isVhost()) {
+      Xml.children(element, "source")
+          .forEach(source -> source.setAttribute("path", socket.toString()));
+    }
     Xml.descendants(element, "source", "host")
         .forEach(host -> host.setAttribute("socket", socket.toString()));
   }
@@ -137,11 +159,17 @@ record DefinedDisk(Element element) {
   /// @param file the active layer, which may differ from the file before [#takeFrom]
   void giveBack(Path file) {
     String export = served().orElseThrow().name();
+    boolean vhost = isVhost();
     Xml.remove(element, "source");
     SavedDiskSettings saved = new SavedDiskSettings(element);
     pointAt(file);
-    saved.find(export).map(DefinedDisk::new).ifPresent(before -> restore(before, file));
+    Optional<DefinedDisk> before = saved.find(export).map(DefinedDisk::new);
+    if (vhost) {
+      VhostSettings.restore(this, before.orElse(null));
+    }
+    before.ifPresent(settings -> restore(settings, file));
     saved.delete(export);
+    new SharedMemory(element.getOwnerDocument().getDocumentElement()).restoreIfUnused();
   }
 
   private void restore(DefinedDisk before, Path file) {
@@ -183,6 +211,7 @@ record DefinedDisk(Element element) {
   void remove() {
     served().ifPresent(disk -> new SavedDiskSettings(element).delete(disk.name()));
     element.getParentNode().removeChild(element);
+    new SharedMemory(element.getOwnerDocument().getDocumentElement()).restoreIfUnused();
   }
 
   /// For hot-plugging: without the address, which may be taken in the running VM.

@@ -81,6 +81,9 @@ final class DomainBuilder {
     for (DefinedDisk disk : built.disks()) {
       Path file = files.remove(disk.device());
       if (file != null) {
+        if (disk.served().isPresent()) {
+          disk.giveBack(file);
+        }
         Xml.remove(disk.element(), "source");
         Xml.remove(disk.element(), "mirror");
         disk.pointAt(file);

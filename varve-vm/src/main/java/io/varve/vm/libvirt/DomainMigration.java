@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /// Migrates a domain peer to peer, with its memory inside libvirt's own connection. That needs one
 /// socket, which only the daemons open.
@@ -140,7 +141,8 @@ final class DomainMigration implements GuestMigration {
             }
           });
       disk.served()
-          .map(served -> transfer.sockets().get(served.socket()))
+          .flatMap(served ->
+              Optional.ofNullable(transfer.sockets().get(served.nbdSocket())).map(served::socketAt))
           .ifPresent(disk::useSocket);
     }
     return definition;

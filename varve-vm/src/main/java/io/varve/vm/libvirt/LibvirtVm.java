@@ -191,6 +191,11 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public boolean sharesMemory() throws VmException {
+    return new SharedMemory(answer(domain::now).root()).isEnabled();
+  }
+
+  @Override
   public boolean isPausedByServer() throws VmException {
     return answer(domain::isPausedByServer);
   }
@@ -300,6 +305,11 @@ final class LibvirtVm implements RunningVm {
         stored.requireAccess(disk);
         return true;
       });
+    }
+
+    @Override
+    public List<String> losses(GivenDisk disk) throws VmException {
+      return answer(() -> stored.losses(disk));
     }
 
     @Override

@@ -21,12 +21,20 @@ record Plug(Domain domain, GivenDisk given) {
     Definition now = domain.now();
     Optional<DefinedDisk> there = now.known(given);
     if (there.isPresent()) {
-      if (there.get().comesFrom(given)) {
+      boolean served = there.get().comesFrom(given);
+      if (served && there.get().isVhost() == given.isVhost()) {
         return there.get().device();
       }
       throw new VmException(
-          "the VM has the disk's file open as %s, which cannot be replaced while it runs"
-              .formatted(there.get().device()),
+          "the VM has %s as %s, which cannot be replaced while it runs"
+              .formatted(
+                  served ? "the disk over the other protocol" : "the disk's file open",
+                  there.get().device()),
+          "Shut the VM down and start it again.");
+    }
+    if (given.isVhost() && !new SharedMemory(now.root()).isEnabled()) {
+      throw new VmException(
+          "the VM was started without shared memory, which a vhost-user disk needs",
           "Shut the VM down and start it again.");
     }
     Definition stored = domain.calls().persistent() ? new StoredDefinition(domain).read() : now;

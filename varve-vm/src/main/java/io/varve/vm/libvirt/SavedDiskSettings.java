@@ -19,13 +19,17 @@ record SavedDiskSettings(Element disk) {
   /// libvirt keeps only one metadata element per namespace.
   private static final String NAMESPACE = "urn:varve:served";
 
-  void save(String export) {
+  /// @param vhost also saves what only a vhost-user disk cannot have
+  void save(String export, boolean vhost) {
     delete(export);
     Element saved = Xml.add(lists().stream().findFirst().orElseGet(this::addList), "disk");
     saved.setAttribute("export", export);
     saved.setAttribute("type", disk.getAttribute("type"));
     for (String name : List.of("driver", "source")) {
       Xml.children(disk, name).forEach(child -> Xml.addCopy(saved, child));
+    }
+    if (vhost) {
+      VhostSettings.save(disk, saved);
     }
     // The file changes with each snapshot.
     for (Element source : Xml.children(saved, "source")) {
@@ -45,7 +49,7 @@ record SavedDiskSettings(Element disk) {
     find(export).ifPresent(SavedDiskSettings::removeWithEmptyParents);
   }
 
-  private static void removeWithEmptyParents(Element element) {
+  static void removeWithEmptyParents(Element element) {
     Element parent = (Element) element.getParentNode();
     parent.removeChild(element);
     if (Xml.children(parent).isEmpty()) {

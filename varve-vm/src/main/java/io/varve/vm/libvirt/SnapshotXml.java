@@ -18,7 +18,9 @@ final class SnapshotXml {
 
   /// @param domain the live definition
   /// @param memory where its memory goes, null for none
-  static String of(Definition domain, List<NewLayer> layers, @Nullable Path memory) {
+  /// @param stayPaused marks the served disks as `manual`, so that libvirt leaves the guest paused
+  static String of(
+      Definition domain, List<NewLayer> layers, @Nullable Path memory, boolean stayPaused) {
     Document document = Xml.empty();
     Element root = document.createElementNS(null, "domainsnapshot");
     document.appendChild(root);
@@ -33,7 +35,8 @@ final class SnapshotXml {
       order.setAttribute("name", disk.device());
       Optional<NewLayer> layer =
           layers.stream().filter(each -> each.disk().device().equals(disk.device())).findFirst();
-      order.setAttribute("snapshot", layer.isPresent() ? "external" : "no");
+      String other = stayPaused && disk.served().isPresent() ? "manual" : "no";
+      order.setAttribute("snapshot", layer.isPresent() ? "external" : other);
       layer.ifPresent(to -> switchTo(order, disk, to.file()));
     }
     return Xml.text(document);

@@ -79,6 +79,16 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
+  public List<String> losses(GivenDisk given) throws VmException {
+    try {
+      DefinedDisk disk = new StoredDefinition(domain).read().known(given).orElse(null);
+      return given.isVhost() ? VhostSettings.losses(disk) : List.of();
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
   public String take(GivenDisk given) throws VmException {
     try {
       StoredDefinition stored = new StoredDefinition(domain);
@@ -133,8 +143,9 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   private static boolean cameFromStoppedServer(DefinedDisk disk, GivenDisk given) {
     return disk.served()
         .filter(own -> own.name().equals(given.name()))
-        .map(ServedDisk::socket)
-        .filter(socket -> socket.endsWith(given.socket().getFileName()) && Files.notExists(socket))
+        .map(ServedDisk::nbdSocket)
+        .filter(
+            socket -> socket.endsWith(given.nbdSocket().getFileName()) && Files.notExists(socket))
         .isPresent();
   }
 }

@@ -38,14 +38,27 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     Definition settings = domain.calls().persistent() ? stored.read() : null;
     List<String> troubles = new ArrayList<>();
     int frozen = order.quiesce() ? domain.calls().fileSystems() : 0;
+    SwitchOrder.Step whilePaused = order.whilePaused();
     try {
-      domain.calls().snapshot(SnapshotXml.of(running, layers, order.memory()), flags());
+      String request = SnapshotXml.of(running, layers, order.memory(), whilePaused != null);
+      domain.calls().snapshot(request, flags());
     } catch (LibvirtException e) {
+      if (whilePaused != null) {
+        // The instant is lost for the other writer, whatever libvirt has done.
+        resumeAfter(before, e);
+        requireSwitched(running, e);
+        throw new NoAnswerException("libvirt's snapshot failed: " + e.getMessage(), e);
+      }
       requireSwitched(running, e);
       troubles.add(resumeAfter(before, e));
     }
+    if (whilePaused != null) {
+      runPaused(whilePaused, before);
+    }
     try {
-      stored.follow(layers, running, settings);
+      if (!layers.isEmpty()) {
+        stored.follow(layers, running, settings);
+      }
     } catch (LibvirtException e) {
       troubles.add(
           ("The stored definition of '%s' could not be updated: %s. Before its next start, run:"
@@ -55,6 +68,21 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     // libvirt deletes the memory file if an error follows the switch.
     boolean memory = order.memory() != null && Files.exists(order.memory());
     return new SwitchOutcome(frozen, memory, Duration.ZERO, troubles);
+  }
+
+  private void runPaused(SwitchOrder.Step step, VmState before)
+      throws VmException, LibvirtException {
+    try {
+      if (domain.state() != VmState.PAUSED) {
+        throw new NoAnswerException(
+            "'" + domain.name() + "' was resumed or stopped during its snapshot", null);
+      }
+      step.run();
+    } finally {
+      if (before == VmState.RUNNING && domain.state() == VmState.PAUSED) {
+        domain.calls().resume();
+      }
+    }
   }
 
   private int flags() {

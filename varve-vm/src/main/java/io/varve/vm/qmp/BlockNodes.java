@@ -82,7 +82,7 @@ record BlockNodes(
   /// @param first true if no writable disk precedes it
   record Served(ServedDisk disk, String path, List<String> nodes, boolean first) {
     boolean comesFrom(GivenDisk given) {
-      return disk.name().equals(given.name()) && isSame(disk.socket(), given.socket());
+      return disk.name().equals(given.name()) && isSame(disk.socket(), given.nbdSocket());
     }
   }
 

@@ -42,10 +42,18 @@ final class GuestDevices {
   }
 
   static List<NonFileDisk> storage(Monitor monitor) throws VmException {
-    return of(monitor).stream()
-        .filter(device -> STORAGE.matcher(device.type).matches())
-        .map(device -> new NonFileDisk(device.name(), device.type + " device", true))
-        .toList();
+    List<NonFileDisk> disks = new ArrayList<>();
+    for (Entry device : of(monitor)) {
+      if (STORAGE.matcher(device.type).matches() && VhostDisk.of(monitor, device).isEmpty()) {
+        disks.add(new NonFileDisk(device.name(), device.type + " device", true));
+      }
+    }
+    return disks;
+  }
+
+  /// True if another process writes to the guest's memory.
+  static boolean hasVhostUser(Monitor monitor) throws VmException {
+    return of(monitor).stream().anyMatch(device -> device.type.startsWith("vhost-user-"));
   }
 
   /// The names of the devices that are not on the command line.

@@ -2,6 +2,7 @@
 package io.varve.vm.qmp;
 
 import io.varve.engine.vm.NoAnswerException;
+import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.image.storage.Directories;
@@ -33,13 +34,16 @@ final class MemorySwitch {
   private final Monitor monitor;
   private final LayerSwitch disks;
   private final Path file;
+  private final SwitchOrder.Step whilePaused;
   private final Standstill still;
   private final Migration migration;
   private final List<String> troubles = new ArrayList<>();
   private boolean saved;
   private Duration pause = Duration.ZERO;
 
-  MemorySwitch(Monitor monitor, LayerSwitch disks, Path file) {
+  /// @param whilePaused see [SwitchOrder#whilePaused]
+  MemorySwitch(Monitor monitor, LayerSwitch disks, Path file, SwitchOrder.Step whilePaused) {
+    this.whilePaused = whilePaused;
     this.monitor = monitor;
     this.disks = disks;
     this.file = file;
@@ -102,6 +106,7 @@ final class MemorySwitch {
       migration.start(file);
       migration.awaitPages();
       disks.run();
+      whilePaused.run();
       saved = true;
     } catch (VmException e) {
       giveUp(e);
@@ -123,6 +128,7 @@ final class MemorySwitch {
       migration.start(file);
       migration.awaitEnd(still);
       disks.run();
+      whilePaused.run();
       saved = true;
     } catch (VmException e) {
       giveUp(e);

@@ -86,6 +86,10 @@ final class Migration {
       // QEMU 10 aborts if a background snapshot stops a VM that has never run.
       return false;
     }
+    if (GuestDevices.hasVhostUser(monitor)) {
+      // QEMU protects only its own mapping, so the back end's later writes would be saved.
+      return false;
+    }
     try {
       set("background-snapshot", true);
       return true;

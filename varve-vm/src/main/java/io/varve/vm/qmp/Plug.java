@@ -3,6 +3,7 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NoAnswerException;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.vm.qmp.BlockNodes.Device;
@@ -23,7 +24,11 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
   String in() throws VmException {
     Optional<Served> there = served();
     if (there.isPresent()) {
-      return there.get().disk().device();
+      return sameProtocol(there.get().disk());
+    }
+    Optional<VhostDisk> vhost = VhostDisk.find(monitor, given);
+    if (vhost.isPresent()) {
+      return sameProtocol(vhost.get().disk());
     }
     String file = deviceOfFile();
     if (file != null) {
@@ -34,6 +39,10 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
               + " without --vm.");
     }
     String node = GivenDisk.nodeOf(given.name());
+    if (given.isVhost()) {
+      VhostDisk.add(monitor, node, given.socket());
+      return node;
+    }
     closeUnused();
     open(node);
     try {
@@ -45,6 +54,16 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
       throw e;
     }
     return node;
+  }
+
+  private String sameProtocol(ServedDisk disk) throws VmException {
+    if (disk.isVhost() != given.isVhost()) {
+      throw new VmException(
+          "its guest has the disk over the other protocol, as " + disk.device(),
+          "Shut the VM down, and start it with the options that 'varve attach' prints"
+              + " without --vm.");
+    }
+    return disk.device();
   }
 
   private Optional<Served> served() {
@@ -102,6 +121,10 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
 
   /// Returns the device; null if the guest does not have it from the server.
   @Nullable String out() throws VmException {
+    Optional<VhostDisk> vhost = VhostDisk.find(monitor, given);
+    if (vhost.isPresent()) {
+      return out(vhost.get());
+    }
     Optional<Served> there = served();
     if (there.isEmpty()) {
       String file = deviceOfFile();
@@ -114,10 +137,30 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
       return null;
     }
     String device = there.get().disk().device();
-    requirePossible(there.get());
+    // A guest that had to be given a disk runs without it.
+    requirePossible(device, there.get().first() && !given.nodes().contains(device));
     order(device, there.get().path().replaceFirst("/virtio-backend$", ""));
+    awaitRelease(device, () -> has(there.get().path()));
+    ChainLook.letGo(monitor, there.get().nodes());
+    return device;
+  }
+
+  private String out(VhostDisk disk) throws VmException {
+    String device = disk.disk().device();
+    requirePossible(device, disk.isFirst(monitor));
+    order(device, disk.device().path());
+    awaitRelease(device, () -> GuestDevices.of(monitor).contains(disk.device()));
+    VhostDisk.removeUnused(monitor, disk.chardev());
+    return device;
+  }
+
+  private interface Presence {
+    boolean holds() throws VmException;
+  }
+
+  private void awaitRelease(String device, Presence present) throws VmException {
     long end = System.nanoTime() + longest.toNanos();
-    while (has(there.get().path())) {
+    while (present.holds()) {
       if (System.nanoTime() > end) {
         throw new VmException(
             "the guest did not release " + device,
@@ -127,18 +170,14 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
       // That of the device's end comes at once.
       monitor.event(BETWEEN_LOOKS);
     }
-    ChainLook.letGo(monitor, there.get().nodes());
-    return device;
   }
 
-  private void requirePossible(Served disk) throws VmException {
-    String device = disk.disk().device();
+  private void requirePossible(String device, boolean first) throws VmException {
     if (!monitor.isRunning()) {
       throw new VmException(
           "the VM is paused, so its guest cannot release " + device, "Resume it, then try again.");
     }
-    // A guest that had to be given a disk runs without it.
-    if (disk.first() && !given.nodes().contains(device)) {
+    if (first) {
       throw new VmException(
           device + " is the first disk of the VM, and its guest may run from it",
           "Shut the VM down, then try again.");

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -85,7 +86,15 @@ final class QmpVm implements RunningVm {
 
   @Override
   public List<ServedDisk> served() throws VmException {
-    return nodes().served().stream().map(BlockNodes.Served::disk).toList();
+    List<ServedDisk> disks = new ArrayList<>();
+    nodes().served().forEach(each -> disks.add(each.disk()));
+    VhostDisk.all(monitor).forEach(each -> disks.add(each.disk()));
+    return disks;
+  }
+
+  @Override
+  public boolean sharesMemory() throws VmException {
+    return VhostDisk.sharesMemory(monitor);
   }
 
   @Override
@@ -158,12 +167,16 @@ final class QmpVm implements RunningVm {
               + " frozen file systems",
           "Use either --memory or --quiesce.");
     }
+    SwitchOrder.Step whilePaused = order.whilePaused();
     LayerSwitch disks = new LayerSwitch(monitor, layers, nodes());
     List<String> warnings = new ArrayList<>(disks.warnings());
     warnings.addAll(ownFiles().omissions());
     if (memory != null) {
       warnings.addAll(resumeWarnings());
-      return new MemorySwitch(monitor, disks, memory).run().and(warnings);
+      return new MemorySwitch(
+              monitor, disks, memory, Objects.requireNonNullElse(whilePaused, () -> {}))
+          .run()
+          .and(warnings);
     }
     if (order.quiesce()) {
       try (GuestFreeze guest = guest()) {
@@ -175,9 +188,29 @@ final class QmpVm implements RunningVm {
     disks.prepare();
     disks.flush();
     long start = System.nanoTime();
-    disks.run();
+    if (whilePaused == null) {
+      disks.run();
+    } else {
+      switchPaused(disks, whilePaused);
+    }
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
     return new SwitchOutcome(0, false, pause, monitor.lostWrites()).and(warnings);
+  }
+
+  private void switchPaused(LayerSwitch disks, SwitchOrder.Step whilePaused) throws VmException {
+    Standstill still = new Standstill(monitor);
+    boolean runs = still.mark();
+    try {
+      if (runs) {
+        still.stop();
+      }
+      disks.run();
+      whilePaused.run();
+    } finally {
+      if (runs) {
+        still.go();
+      }
+    }
   }
 
   private List<String> resumeWarnings() throws VmException {

@@ -10,6 +10,7 @@ import java.util.Map;
 /// Where a VM that runs may take a further disk. QEMU tells of no bus whether a device fits there,
 /// so it is asked to plug the device into one after the other.
 record Slots(Monitor monitor) {
+  private static final String VHOST = "vhost-user-blk-pci";
   private static final List<String> DEVICES =
       List.of("/machine/peripheral", "/machine/peripheral-anon");
 
@@ -27,6 +28,23 @@ record Slots(Monitor monitor) {
         throw new VmException(
             "the VM has no free slot for a disk: " + e.getMessage(),
             "Start it with a controller that supports hot-plugging: -device virtio-scsi-pci.",
+            e);
+      }
+    }
+  }
+
+  /// Gives the guest a vhost-user-blk device.
+  ///
+  /// @throws VmException if no bus takes it
+  void addVhost(String id, String chardev) throws VmException {
+    Map<String, Object> device = Map.of("driver", VHOST, "id", id, "chardev", chardev);
+    try {
+      monitor.ask("device_add", device);
+    } catch (RefusalException e) {
+      if (!isTaken(device, VHOST, ports())) {
+        throw new VmException(
+            "QEMU cannot add the disk: " + e.getMessage(),
+            "Check that its user may open the socket. A q35 machine needs a free pcie-root-port.",
             e);
       }
     }

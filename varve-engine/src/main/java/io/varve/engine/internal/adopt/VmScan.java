@@ -128,7 +128,7 @@ public final class VmScan implements Closeable {
       excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
     }
     for (ServedDisk disk : runner.vm().served()) {
-      excluded.add(new ExcludedDisk(disk.device(), "NBD export " + disk.name(), disk.writable()));
+      excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
     }
     Set<String> attached = new HashSet<>();
     runner.vm().disks().forEach(disk -> attached.add(disk.device()));
@@ -136,7 +136,7 @@ public final class VmScan implements Closeable {
       VmDisk disk = reference.disk();
       if (attached.add(disk.device())) {
         String source = "attached only at the next start: " + disk.file();
-        excluded.add(new ExcludedDisk(disk.device(), source, disk.writable(), false, null));
+        excluded.add(new ExcludedDisk(disk.device(), source, disk.writable(), false));
       }
     }
   }

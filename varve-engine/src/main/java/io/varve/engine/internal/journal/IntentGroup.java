@@ -35,11 +35,22 @@ public final class IntentGroup {
   }
 
   private final Context context;
-  private final Intent intent;
+  private final String verb;
+  private final Args key;
 
   IntentGroup(Context context, Intent intent) {
+    this(context, intent.row().verb(), intent.args());
+  }
+
+  private IntentGroup(Context context, String verb, Args key) {
     this.context = context;
-    this.intent = intent;
+    this.verb = verb;
+    this.key = key;
+  }
+
+  /// Another group of the same operation, which is decided separately.
+  public IntentGroup other(String group) {
+    return new IntentGroup(context, verb, new Args().with("group", group));
   }
 
   /// Like [#goesForward(Look, Note)], and records nothing else.
@@ -93,7 +104,7 @@ public final class IntentGroup {
     for (PoolRow pool : tx.pools()) {
       for (IntentRow row : tx.intents(pool.id())) {
         Args args = Args.decode(row.args());
-        if (row.verb().equals(intent.row().verb()) && intent.args().hasSame("group", args)) {
+        if (row.verb().equals(verb) && key.hasSame("group", args)) {
           left.add(new Left(new PoolSite(pool), row, args));
         }
       }

@@ -38,8 +38,8 @@ record SourceGroup(
     List<String> leftOut = new ArrayList<>();
     for (ExcludedDisk each : vm.excluded()) {
       leftOut.add(
-          "disk %s is not replicated %swith VM '%s': the VM's snapshots cannot include it"
-              .formatted(each.label(), each.served() == null ? "" : "atomically ", vm.name()));
+          "disk %s is not replicated with VM '%s': the VM's snapshots cannot include it"
+              .formatted(each.label(), vm.name()));
     }
     if (vm.problem() != null) {
       leftOut.add("VM '%s' may have more disks: %s".formatted(vm.name(), vm.problem()));

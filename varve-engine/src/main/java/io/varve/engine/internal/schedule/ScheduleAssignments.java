@@ -33,7 +33,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Assigns each disk its schedule: its own, else its VM's, else its pool's. A schedule that cannot
@@ -222,28 +221,7 @@ final class ScheduleAssignments {
           .filter(disk -> !bySubject.containsKey(new ScheduleSubject(Kind.DISK, disk)))
           .forEach(unassigned::remove);
     }
-    if (own != null && !own.keep().isNone()) {
-      vm.excluded().forEach(disk -> requireOwnSchedule(vm, disk.served(), disks));
-    }
     assign(vm, disks);
-  }
-
-  /// A served disk cannot be in the snapshots of a VM whose other disks are files.
-  private void requireOwnSchedule(VmView vm, @Nullable String served, List<String> files) {
-    if (served != null && !bySubject.containsKey(new ScheduleSubject(Kind.DISK, served))) {
-      String attach =
-          files.stream()
-              .map(disk -> "varve attach %s --vm %s".formatted(disk, vm.name()))
-              .collect(Collectors.joining("; "));
-      problems.add(
-          new Problem(
-              "VM " + vm.name(),
-              "no snapshot of %s: it is served, and the VM's other disks are files"
-                  .formatted(served),
-              "Give it its own schedule (varve schedule set %s --keep 24h,7d,4w), or serve all disks: %s"
-                  .formatted(served, attach),
-              Set.of()));
-    }
   }
 
   private void assign(@Nullable VmView vm, List<String> addresses) {

@@ -63,7 +63,17 @@ final class GivenDisks {
 
   /// Missing access is a warning, because the server can be restarted before the VM starts.
   private String take(String vm, StoredVm stored, GivenDisk given) throws VmException {
+    List<String> losses = stored.losses(given);
     String device = stored.take(given);
+    if (!losses.isEmpty()) {
+      parts
+          .context()
+          .config()
+          .progress()
+          .warning(
+              "as a vhost-user disk, %s of VM '%s' loses: %s"
+                  .formatted(device, vm, String.join("; ", losses)));
+    }
     try {
       stored.requireAccess(given);
     } catch (VmException e) {

@@ -111,7 +111,7 @@ final class GuestHostImpl implements GuestHost {
 
   @Override
   public List<String> thawLeft(Path socket) {
-    return Problems.guard(() -> GuestMarker.thawAllLeft(socket.resolveSibling(".")));
+    return Problems.guard(() -> GuestMarker.releaseAll(socket.resolveSibling(".")));
   }
 
   @Override

@@ -113,7 +113,7 @@ final class GuestsImpl implements Guests {
     VmRegistry.Entry entry = registry.require(vm);
     for (Resolver.Found disk : new VmDisks(parts).recordedDisks(entry)) {
       DiskAddress address = DiskAddress.parse(disk.address());
-      if (ServerAddress.is(entry.address())) {
+      if (ServerAddress.is(entry.address()) || parts.runners().writers().serverOf(disk) != null) {
         served.add(address);
       } else {
         files.put(address, disk.site().file(Layers.active(parts.context(), disk.disk())));

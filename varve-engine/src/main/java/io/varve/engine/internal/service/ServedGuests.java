@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.internal.vm.GuestAddress;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.ServerAddress;
@@ -60,6 +61,21 @@ final class ServedGuests {
     }
   }
 
+  /// The same for a running VM that is reached through its hypervisor.
+  void reserve(List<ServedDisk> disks) throws IOException {
+    DiskWriters writers = parts.runners().writers();
+    for (ServedDisk disk : disks) {
+      String server = writers.serverOf(disk);
+      try {
+        if (server != null) {
+          writers.connect(server).reserve(List.of(disk.name()));
+        }
+      } catch (VmException _) {
+        // An operation that needs the disk reports that it is not open.
+      }
+    }
+  }
+
   /// What a VM does that has not connected with the server.
   static VmState stateBehind(VmRegistry.Entry entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
@@ -83,6 +99,12 @@ final class ServedGuests {
     return seen(entry.name(), disks);
   }
 
+  /// A VM that opens files of pools itself is reached through its hypervisor.
+  VmRegistry.Entry throughHypervisor(VmRegistry.Entry entry) throws IOException {
+    parts.runners().registry().setAddress(entry, entry.guestAddress());
+    return parts.runners().registry().require(entry.name());
+  }
+
   private VmRegistry.Entry seen(String vm, List<ServedDisk> disks) throws IOException {
     VmRegistry registry = parts.runners().registry();
     registry.recordDisks(vm, disks.stream().map(ServedDisk::name).toList());
@@ -99,7 +121,7 @@ final class ServedGuests {
     try (Runner runner =
         VmConnector.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
       List<ServedDisk> disks = served(runner.vm());
-      if (!disks.isEmpty()) {
+      if (!disks.isEmpty() && VmInventory.of(parts, runner).inPools().isEmpty()) {
         return seen(entry.name(), disks);
       }
       if (!runner.vm().disks().isEmpty()) {
@@ -177,7 +199,7 @@ final class ServedGuests {
     return vm.state() == VmState.OFF
         ? List.of()
         : vm.served().stream()
-            .filter(disk -> disk.socket().equals(socket))
+            .filter(disk -> disk.nbdSocket().equals(socket))
             .map(ServedDisk::name)
             .toList();
   }

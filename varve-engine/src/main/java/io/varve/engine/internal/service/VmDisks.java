@@ -228,10 +228,18 @@ final class VmDisks {
     String vm = entry.name();
     guests.reserve(entry);
     VmInventory inventory;
+    List<ServedDisk> besideFiles = List.of();
     try (Runner runner = parts.runners().connect(vm)) {
       inventory = VmInventory.of(parts, runner);
+      if (!inventory.inPools().isEmpty()) {
+        besideFiles = inventory.served();
+        inventory = inventory.withServedAsLocal(parts, runner);
+      }
     } catch (VmGoneException e) {
       return ofGone(parts.runners().registry().require(vm), e);
+    }
+    if (inventory.state() != VmState.OFF) {
+      guests.reserve(besideFiles);
     }
     List<String> disks = inventory.inPools().stream().map(Resolver.Found::address).toList();
     parts.runners().registry().catalog().joinByDisks(vm, disks);
@@ -248,12 +256,16 @@ final class VmDisks {
     if (disks.isEmpty() && !inventory.served().isEmpty()) {
       return now(guests.throughServer(parts.runners().registry().require(vm), inventory.served()));
     }
+    VmInventory.BesideServer guest = VmInventory.besideServer(parts, entry);
+    if (guest.mixed()) {
+      return now(guests.throughHypervisor(parts.runners().registry().require(vm)));
+    }
     parts.runners().registry().recordDisks(vm, disks);
     if (disks.isEmpty()) {
       throw noneInPools(vm, outside, inventory.excluded());
     }
     List<ExcludedDisk> excluded = new ArrayList<>(inventory.excluded());
-    excluded.addAll(VmInventory.besideServer(parts, entry).excluded());
+    excluded.addAll(guest.excluded());
     return new Own(
         inventory.state(),
         disks.stream().map(DiskAddress::parse).toList(),

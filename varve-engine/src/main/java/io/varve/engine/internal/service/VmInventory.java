@@ -61,11 +61,7 @@ record VmInventory(
       if (parts.runners().writers().serverOf(disk) != null) {
         served.add(disk);
       } else {
-        remote.add(
-            new ExcludedDisk(
-                disk.device(),
-                "NBD export '%s' at %s".formatted(disk.name(), disk.socket()),
-                true));
+        remote.add(new ExcludedDisk(disk.device(), disk.source(), true));
       }
     }
     for (NonFileDisk disk : vm.nonFileDisks()) {
@@ -97,14 +93,15 @@ record VmInventory(
                 disk.device(),
                 "file " + disk.file() + ", attached at the next start",
                 disk.writable(),
-                false,
-                null))
+                false))
         .toList();
   }
 
   /// What the server cannot report of a VM that is reached through it.
-  record BesideServer(@Nullable ManagedSave saved, List<ExcludedDisk> excluded) {
-    static final BesideServer NOTHING = new BesideServer(null, List.of());
+  ///
+  /// @param mixed it also opens files of pools itself
+  record BesideServer(@Nullable ManagedSave saved, List<ExcludedDisk> excluded, boolean mixed) {
+    static final BesideServer NOTHING = new BesideServer(null, List.of(), false);
   }
 
   static BesideServer besideServer(EngineComponents parts, VmRegistry.Entry entry)
@@ -117,7 +114,7 @@ record VmInventory(
       List<ExcludedDisk> excluded =
           new ArrayList<>(guest.local.stream().map(Local::excluded).toList());
       excluded.addAll(guest.remote);
-      return new BesideServer(guest.saved, excluded);
+      return new BesideServer(guest.saved, excluded, !guest.inPools().isEmpty());
     } catch (VmGoneException _) {
       // Plain QEMU that is off.
       return BesideServer.NOTHING;
@@ -141,22 +138,18 @@ record VmInventory(
     return local.stream().map(Local::found).filter(Objects::nonNull).toList();
   }
 
-  /// What an operation on the VM's files leaves out. The server cannot switch its disks atomically
-  /// with those that QEMU has open, so served disks count if the VM has both kinds.
+  /// What an operation on the VM leaves out. Call it after [#withServedAsLocal], or on a VM that is
+  /// reached through the server.
   List<ExcludedDisk> excluded() {
     List<ExcludedDisk> excluded = new ArrayList<>();
     local.stream()
         .filter(disk -> disk.found == null)
         .forEach(disk -> excluded.add(disk.excluded()));
     if (!inPools().isEmpty()) {
-      served.forEach(disk ->
-          excluded.add(
-              new ExcludedDisk(
-                  disk.device(),
-                  "disk " + disk.name() + " from varve serve",
-                  true,
-                  true,
-                  disk.name().contains("@") ? null : disk.name())));
+      for (ServedDisk disk : served) {
+        // A snapshot is served read-only.
+        excluded.add(new ExcludedDisk(disk.device(), disk.source(), !disk.name().contains("@")));
+      }
     }
     excluded.addAll(remote);
     return excluded;

@@ -21,6 +21,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -113,7 +114,32 @@ final class VmRevert {
   }
 
   /// Resumes a VM from the memory of the snapshot that its disks are at.
-  void goOn(String vm, List<Resolver.Found> disks) throws IOException {
+  void resume(String vm, List<DiskAddress> disks) throws IOException {
+    if (startsServed(vm)) {
+      // The server needs the locks to open the disks for the new QEMU.
+      load(vm, parts.verbs().onDisks(disks, found -> memory(vm, found)));
+      return;
+    }
+    parts
+        .verbs()
+        .onDisks(
+            disks,
+            found -> {
+              load(vm, memory(vm, found));
+              return true;
+            });
+  }
+
+  private boolean startsServed(String vm) throws IOException {
+    try (Runner runner = parts.runners().connectGuest(vm)) {
+      return runner.vm().state() == VmState.OFF && !runner.vm().served().isEmpty();
+    } catch (VmGoneException _) {
+      // Loading the memory reports it.
+      return false;
+    }
+  }
+
+  private SavedMemory memory(String vm, List<Resolver.Found> disks) throws IOException {
     String snapshot = null;
     VmSnapshots.Coverage coverage = null;
     for (Resolver.Found disk : disks) {
@@ -156,8 +182,12 @@ final class VmRevert {
           "the snapshot lacks the definition of VM '" + vm + "', which its memory requires",
           "Start the VM normally: the guest boots from the snapshot.");
     }
-    try (Runner runner = parts.runners().connect(vm)) {
-      runner.vm().goOn(new SavedMemory(memory, program, definition));
+    return new SavedMemory(memory, program, definition);
+  }
+
+  private void load(String vm, SavedMemory memory) throws IOException {
+    try (Runner runner = parts.runners().connectGuest(vm)) {
+      runner.vm().goOn(memory);
     } catch (VmGoneException e) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

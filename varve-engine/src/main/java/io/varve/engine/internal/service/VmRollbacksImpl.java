@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.DamagedException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
@@ -13,6 +14,7 @@ import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.service.VmSnapshots.Coverage;
@@ -21,13 +23,16 @@ import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmLinks;
+import io.varve.engine.model.DiskAddress;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
@@ -35,6 +40,7 @@ import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +50,11 @@ import org.jspecify.annotations.Nullable;
 
 /// A sequence of operations that are each recoverable, so it needs no journal entry of its own.
 final class VmRollbacksImpl implements VmRollbacks {
+  private static final Duration POLL = Duration.ofMillis(50);
+
+  /// A server awaits a client for 30 seconds after it has reopened a disk.
+  private static final int MAX_POLLS = 700;
+
   private final EngineComponents parts;
   private final Vms vms;
   private final VmDisks disks;
@@ -135,13 +146,7 @@ final class VmRollbacksImpl implements VmRollbacks {
       if (runner.vm().stored() == null) {
         throw refusal("VM '" + vm + "' is not defined in libvirt, so Varve cannot start it", cure);
       }
-      if (!runner.vm().served().isEmpty()) {
-        throw refusal(
-            "VM '"
-                + vm
-                + "' gets its disks from varve serve, which restores neither memory nor definition",
-            "Revert it with --restart alone.");
-      }
+
     } catch (VmGoneException e) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -194,7 +199,7 @@ final class VmRollbacksImpl implements VmRollbacks {
   }
 
   private VmFactory factory(String vm) throws IOException {
-    return VmLinks.factory(parts.runners().registry().require(vm).address());
+    return VmLinks.factory(parts.runners().registry().require(vm).guestAddress());
   }
 
   private NewVm newVm(SavedVmState state, Coverage coverage, Spec spec, List<VmFile> files)
@@ -226,17 +231,14 @@ final class VmRollbacksImpl implements VmRollbacks {
     return Problems.guard(() -> {
       Plan plan = check(vm, snapshot, spec);
       if (plan.runs) {
-        powerOff(vm, spec.keepAs());
+        powerOff(vm, spec.keepAs(), plan.coverage);
       }
       String stage = plan.runs ? "was powered off, but not reverted" : null;
       try {
         VmView reverted =
             vms.revert(vm, snapshot, new VmRevertSpec(plan.runs ? null : spec.keepAs(), false));
         stage = "is reverted to @" + snapshot + " and off";
-        List<VmCloneChange> changes =
-            spec.definition()
-                ? factory(vm).define(newVm(plan.state, plan.coverage, spec, plan.state.files()))
-                : List.of();
+        List<VmCloneChange> changes = spec.definition() ? define(vm, plan, spec) : List.of();
         if (spec.resume()) {
           vms.resume(vm);
         } else if (plan.runs) {
@@ -255,6 +257,60 @@ final class VmRollbacksImpl implements VmRollbacks {
             why.code(), "VM '%s' %s: %s".formatted(vm, stage, why.reason()), why.cure(), e);
       }
     });
+  }
+
+  /// The restored definition opens files. The disks that the VM has served now stay served.
+  private List<VmCloneChange> define(String vm, Plan plan, Spec spec) throws IOException {
+    Map<DiskAddress, Path> sockets = new HashMap<>();
+    try (Runner runner = parts.runners().connectGuest(vm)) {
+      for (ServedDisk disk : runner.vm().served()) {
+        Resolver.Found found = ServedFiles.find(parts, disk);
+        if (found != null
+            && plan.coverage.disks().stream()
+                .anyMatch(each -> each.disk().id().equals(found.disk().id()))) {
+          sockets.put(DiskAddress.parse(found.address()), disk.socket());
+        }
+      }
+    }
+    List<VmCloneChange> changes =
+        factory(vm).define(newVm(plan.state, plan.coverage, spec, plan.state.files()));
+    for (Map.Entry<DiskAddress, Path> disk : sockets.entrySet()) {
+      new GivenDisks(parts).define(vm, disk.getKey(), disk.getValue(), true);
+    }
+    return changes;
+  }
+
+  /// Reverts a running VM by stopping it and starting it again, which needs a stored definition.
+  VmView restart(String vm, String snapshot, @Nullable String keepAs, Coverage coverage)
+      throws IOException {
+    try (Runner runner = parts.runners().connectGuest(vm)) {
+      if (runner.vm().stored() == null) {
+        throw new RefusedException(
+            ProblemCode.VM_RUNS,
+            ("VM '%s' is not defined in libvirt, so it can be restarted only if all its disks are"
+                    + " part of the snapshot, and are all served or all files")
+                .formatted(vm),
+            "Shut the VM down, then run: varve vm revert " + vm + "@" + snapshot);
+      }
+    }
+    powerOff(vm, keepAs, coverage);
+    VmView reverted = vms.revert(vm, snapshot, new VmRevertSpec(null, false));
+    factory(vm).start();
+    VmView now = vms.show(vm);
+    return reverted.problem() == null ? now : now.withProblem(reverted.problem());
+  }
+
+  /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
+  private void powerOff(String vm, @Nullable String keepAs, Coverage coverage) throws IOException {
+    powerOff(vm, keepAs);
+    DiskWriters writers = parts.runners().writers();
+    for (int i = 0; i < MAX_POLLS; i++) {
+      EngineCall.expireReads();
+      if (coverage.disks().stream().allMatch(disk -> writers.serverOf(disk) == null)) {
+        return;
+      }
+      Pause.REAL.pause(POLL);
+    }
   }
 
   /// The guest is paused first, so that the kept snapshot has every write.

@@ -174,6 +174,10 @@ final class VmStateCapture {
 
   private String device(@Nullable RunningVm known, Resolver.Found disk) throws IOException {
     if (known != null) {
+      String served = ServedFiles.devices(parts, known).get(disk.disk().id());
+      if (served != null) {
+        return served;
+      }
       for (VmDisk each : known.disks()) {
         if (Files.exists(each.file()) && Files.isSameFile(each.file(), file(disk))) {
           return each.device();

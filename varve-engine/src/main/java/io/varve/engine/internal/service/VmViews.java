@@ -13,6 +13,7 @@ import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
@@ -56,10 +57,18 @@ final class VmViews {
       // Connecting records the new address of a renamed VM.
       VmRegistry.Entry entry = parts.runners().registry().require(name);
       boolean throughServer = !entry.address().equals(entry.guestAddress());
-      if (entry.hasDefinition() && !throughServer) {
-        inventory.record(parts, name);
-      }
       VmInventory all = inventory.withServedAsLocal(parts, runner);
+      if (entry.hasDefinition() && !throughServer) {
+        (inventory.inPools().isEmpty() ? inventory : all).record(parts, name);
+      }
+      String problem = EngineCall.unfinished(name);
+      String cure = EngineCall.cure(name);
+      if (problem == null
+          && inventory.served().stream().anyMatch(ServedDisk::isVhost)
+          && !runner.vm().sharesMemory()) {
+        problem = "it has a vhost-user disk but no shared memory, so its guest hangs on that disk";
+        cure = "Start it with the memory options that 'varve attach DISK --vhost' prints.";
+      }
       return new VmView(
           name,
           entry.address(),
@@ -67,8 +76,8 @@ final class VmViews {
           throughServer && all.state() != VmState.OFF ? "varve serve" : runner.vm().program(),
           all.local().stream().map(VmViews::view).toList(),
           snapshots.of(all.inPools(), states),
-          EngineCall.unfinished(name),
-          EngineCall.cure(name),
+          problem,
+          cure,
           all.excluded());
     } catch (IOException | RuntimeException e) {
       return unreachable(

@@ -17,7 +17,6 @@ import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.internal.verb.LiveDisk;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.ServerAddress;
 import io.varve.engine.internal.vm.VmCatalog;
@@ -246,31 +245,10 @@ final class VmsImpl implements Vms {
               sites.forEach(site -> Policy.require(parts.context(), site, Verb.STORAGE_SNAPSHOT));
               SwitchOutcome outcome =
                   own.runs()
-                      ? takeLive(name, found, snapshot, spec, remark)
+                      ? new LiveVmSnapshot(parts, name, snapshot, spec, remark).take(found)
                       : takeAtRest(name, found, snapshot, own.atRest(), remark);
               return outcome(name, found, snapshot, own, outcome);
             });
-  }
-
-  private SwitchOutcome takeLive(
-      String name,
-      List<Resolver.Found> found,
-      String snapshot,
-      VmSnapshotSpec spec,
-      PendingRemark remark)
-      throws IOException {
-    try (Runner runner = runners().connect(name)) {
-      runners().registry().recordFiles(name, runner.vm().files());
-      return parts.takeLive().take(runner, live(runner, found), snapshot, spec, true, remark);
-    }
-  }
-
-  private List<LiveDisk> live(Runner runner, List<Resolver.Found> found) throws IOException {
-    List<LiveDisk> live = new ArrayList<>();
-    for (Resolver.Found disk : found) {
-      live.add(LiveDisk.of(parts.context(), runner, disk));
-    }
-    return live;
   }
 
   private SwitchOutcome takeAtRest(
@@ -345,14 +323,10 @@ final class VmsImpl implements Vms {
                 + snapshot
                 + " NEW.");
       }
-      if (own.runs()
-          && !coverage.excluded().isEmpty()
-          && ServerAddress.is(runners().registry().require(name).address())) {
-        throw new RefusedException(
-            ProblemCode.VM_RUNS,
-            "%s is not part of %s@%s, and varve serve restarts a VM only with all its disks"
-                .formatted(coverage.excluded().getFirst().address(), name, snapshot),
-            "Shut the VM down, then run: varve vm revert " + name + "@" + snapshot);
+      if (own.runs() && !inside && needsColdRestart(name, coverage)) {
+        return new VmRollbacksImpl(parts, this)
+            .restart(name, snapshot, keepAs, coverage)
+            .withExcluded(own.excluded());
       }
       if (own.runs() && spec.restart() && revertsItself(name, own, snapshot, keepAs)) {
         // Its guest asks for the disks once it boots.
@@ -364,6 +338,13 @@ final class VmsImpl implements Vms {
       VmView now = view(runners().registry().require(name)).withExcluded(own.excluded());
       return troubles.isEmpty() ? now : now.withProblem(String.join(" ", troubles));
     });
+  }
+
+  /// The server resets a guest only if it reverts all its disks, and nobody else reverts any.
+  private boolean needsColdRestart(String name, VmSnapshots.Coverage coverage) throws IOException {
+    return ServerAddress.is(runners().registry().require(name).address())
+        ? !coverage.excluded().isEmpty()
+        : coverage.disks().stream().anyMatch(disk -> runners().writers().serverOf(disk) != null);
   }
 
   /// Restricts a VM to the disks of one snapshot.
@@ -462,14 +443,7 @@ final class VmsImpl implements Vms {
             "To revert it to a snapshot, see 'varve vm revert --help'.");
       }
       own.requireForMemory(name, "Start the VM normally: the guest boots from the snapshot.");
-      parts
-          .verbs()
-          .onDisks(
-              own.disks(),
-              found -> {
-                back.goOn(name, found);
-                return true;
-              });
+      back.resume(name, own.disks());
       return view(runners().registry().require(name));
     });
   }

@@ -206,6 +206,19 @@ public record StateFolder(Path root, Path like, PoolSite site, PoolLocks locks) 
     complete(id);
   }
 
+  /// Like [#completeAfterCrash(UUID)], but deletes an unsealed state of more disks than have
+  /// switched together. The guest may have run before the others did.
+  public void completeAfterCrash(UUID id, int switchedTogether) throws IOException {
+    SavedVmState state = read(unfinished(id));
+    if (state != null
+        && !state.record().sealed()
+        && state.record().disks().size() > switchedTogether) {
+      discard(id);
+    } else {
+      completeAfterCrash(id);
+    }
+  }
+
   /// Gives an unfinished state the ids of its compute snapshots, which are known only once these
   /// exist. Does nothing if the state is complete.
   public void bind(UUID id, Map<UUID, UUID> snapshotsByDisk, long takenMillis) throws IOException {

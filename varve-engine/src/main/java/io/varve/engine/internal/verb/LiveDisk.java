@@ -18,8 +18,13 @@ import java.util.List;
 
 /// A disk of ours that a VM has open.
 ///
-/// @param open as the VM told of it
-public record LiveDisk(Resolver.Found found, VmDisk open) {
+/// @param open as its writer reported it
+/// @param device how the VM's definition names it
+public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
+  public LiveDisk(Resolver.Found found, VmDisk open) {
+    this(found, open, open.device());
+  }
+
   /// The disk as a VM has it now.
   ///
   /// @throws BusyException if the VM has another layer of it open, or has let go of it

@@ -92,7 +92,7 @@ final class LiveGroup {
   /// would complete it after the last intent has gone.
   void completeState(@Nullable UUID state) throws IOException {
     if (state != null) {
-      stateFolder().completeAfterCrash(state);
+      stateFolder().completeAfterCrash(state, args.list("group").size());
     }
   }
 
@@ -129,6 +129,11 @@ final class LiveGroup {
   /// Notes that they did.
   void decide() throws IOException {
     group.decide(true, LiveGroup::stamped);
+  }
+
+  /// Notes that the disks of another group of the same operation have switched.
+  void decide(String otherGroup) throws IOException {
+    group.other(otherGroup).decide(true, LiveGroup::stamped);
   }
 
   private static Args stamped(IntentGroup.Left each) throws IOException {
@@ -337,7 +342,7 @@ final class LiveGroup {
             .map(vm -> GuestAddress.parse(vm.address()))
             .orElse(null);
     if (served != null && diskNow(runners, args.text("device")) != null) {
-      GuestMarker.thawLeft(served);
+      GuestMarker.release(served);
     }
   }
 

@@ -16,6 +16,8 @@ import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Standing;
+import io.varve.engine.internal.vm.GuestAddress;
+import io.varve.engine.internal.vm.GuestSwitch;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -73,6 +75,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
 
   /// A disk that is about to get another layer.
   private record Ready(
+      Runner writer,
       LiveDisk disk,
       LayerRow active,
       Standing standing,
@@ -109,7 +112,38 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       boolean whole,
       PendingRemark remark)
       throws IOException {
-    return take(runner, disks, name, spec, whole, false, remark);
+    Switcher switcher = (layers, order) -> runner.vm().switchTo(layers, order);
+    return take(runner, ready(runner, disks), switcher, name, spec, whole, false, remark);
+  }
+
+  /// Switches all disks, which come in the order of the operation.
+  private interface Switcher {
+    SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws IOException;
+  }
+
+  /// Takes the snapshot of a whole VM that has served disks beside its files. Each writer's disks
+  /// are a [LiveGroup] of their own. The VM state belongs to the served ones, which switch last.
+  public SwitchOutcome takeMixed(
+      Runner guest,
+      List<LiveDisk> files,
+      Runner server,
+      List<LiveDisk> served,
+      String name,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
+      throws IOException {
+    List<Ready> ready = new ArrayList<>(ready(server, served));
+    ready.addAll(ready(guest, files));
+    GuestAddress address =
+        new GuestAddress(server.name(), runners.registry().require(guest.name()).address());
+    Switcher switcher =
+        (layers, order) ->
+            new GuestSwitch(address, server.vm(), guest.vm())
+                .run(
+                    layers.subList(0, served.size()),
+                    layers.subList(served.size(), layers.size()),
+                    order);
+    return take(guest, ready, switcher, name, spec, true, false, remark);
   }
 
   /// Takes one of a single disk of a VM.
@@ -118,22 +152,25 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   public void takeOne(
       Runner runner, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
       throws IOException {
-    take(runner, List.of(disk), name, VmSnapshotSpec.PLAIN, false, automatic, remark);
+    List<Ready> ready = ready(runner, List.of(disk));
+    Switcher switcher = (layers, order) -> runner.vm().switchTo(layers, order);
+    take(runner, ready, switcher, name, VmSnapshotSpec.PLAIN, false, automatic, remark);
   }
 
   private SwitchOutcome take(
       Runner runner,
-      List<LiveDisk> disks,
+      List<Ready> ready,
+      Switcher switcher,
       String name,
       VmSnapshotSpec spec,
       boolean whole,
       boolean automatic,
       PendingRemark remark)
       throws IOException {
-    List<Ready> ready = ready(runner, disks);
+    List<LiveDisk> disks = ready.stream().map(Ready::disk).toList();
     // Of such a snapshot there is nothing to note but that the server had the disk open.
     UUID state = automatic && runner.isServer() ? null : context.newId();
-    List<Taken> all = taken(runner, ready, name, spec, state, automatic, remark);
+    List<Taken> all = taken(ready, name, spec, state, automatic, remark);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
       parts.add(part(ready.get(i).site(), disks.get(i).found().disk().family(), all.get(i)));
@@ -150,16 +187,16 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
           }
           first
               .step("overlay", () -> overlays(ready, all))
-              .step("flush", () -> flushAhead(runner, disks))
+              .step("flush", () -> flushAhead(ready, spec))
               .step(
                   "switch",
                   () -> {
                     Path memory = spec.memory() ? kept.getFirst().memory() : null;
                     SwitchOrder order =
                         new SwitchOrder(spec.quiesce(), memory, spec.freezeTimeout());
-                    outcome.add(runner.vm().switchTo(layers(ready), order));
+                    outcome.add(switcher.switchTo(layers(ready), order));
                   })
-              .step(null, () -> new LiveGroup(context, first).decide());
+              .step(null, () -> decide(new LiveGroup(context, first), all));
           if (state != null) {
             first
                 .step(
@@ -175,6 +212,13 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     return state == null ? outcome.getFirst() : kept.getFirst().with(outcome.getFirst());
   }
 
+  private static void decide(LiveGroup first, List<Taken> all) throws IOException {
+    first.decide();
+    if (!all.getLast().group.equals(all.getFirst().group)) {
+      first.decide(all.getLast().group);
+    }
+  }
+
   /// The caller's thread alone asks the books and the VM, and draws ids.
   private List<Ready> ready(Runner runner, List<LiveDisk> disks) throws IOException {
     List<LayerRow> active = new ArrayList<>();
@@ -185,7 +229,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     }
     int tables = runner.vm().flushesBehind() ? 0 : TABLES;
     return Together.map(
-        places(disks), i -> ready(disks.get(i), active.get(i), next.get(i), tables));
+        places(disks), i -> ready(runner, disks.get(i), active.get(i), next.get(i), tables));
   }
 
   private static List<Integer> places(List<?> list) {
@@ -193,31 +237,25 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   }
 
   /// @param most tables that the overlay gets
-  private Ready ready(LiveDisk disk, LayerRow active, UUID next, int most) throws IOException {
+  private Ready ready(Runner writer, LiveDisk disk, LayerRow active, UUID next, int most)
+      throws IOException {
     PoolSite site = disk.found().site();
     Standing standing = Standing.of(context, site, active);
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
       List<Integer> tables = most == 0 ? List.of() : FirstTables.of(layer.storage(), most);
-      return new Ready(disk, active, standing, layer.info(), tables, next);
+      return new Ready(writer, disk, active, standing, layer.info(), tables, next);
     }
   }
 
   private List<Taken> taken(
-      Runner runner,
       List<Ready> ready,
       String name,
       VmSnapshotSpec spec,
       @Nullable UUID state,
       boolean automatic,
       PendingRemark remark) {
-    String group =
-        LiveGroup.Member.encode(
-            ready.stream()
-                .map(each ->
-                    new LiveGroup.Member(each.site().row().id(), each.active.id(), each.next))
-                .toList());
     return ready.stream()
         .map(each ->
             new Taken(
@@ -228,14 +266,22 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                 name,
                 automatic,
                 Math.max(context.now(), each.active.createdMillis() + 1),
-                group,
-                state,
-                runner.name(),
+                group(ready, each.writer),
+                each.writer.equals(ready.getFirst().writer) ? state : null,
+                each.writer.name(),
                 each.disk.open().device(),
                 spec.quiesce(),
                 spec.memory(),
                 remark.encode()))
         .toList();
+  }
+
+  private static String group(List<Ready> ready, Runner writer) {
+    return LiveGroup.Member.encode(
+        ready.stream()
+            .filter(each -> each.writer.equals(writer))
+            .map(each -> new LiveGroup.Member(each.site().row().id(), each.active.id(), each.next))
+            .toList());
   }
 
   private VmStateWriter begin(
@@ -253,7 +299,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
               disks.get(i).found().site().row().id(),
               disks.get(i).found().disk().id(),
               all.get(i).snapshot,
-              disks.get(i).open().device()));
+              disks.get(i).device()));
     }
     StateRecord record =
         new StateRecord(
@@ -302,12 +348,13 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   }
 
   /// So that the VM need not wait for it when it switches. Needs no lock, and no word to the VM.
-  private static void flushAhead(Runner runner, List<LiveDisk> disks) throws IOException {
-    if (runner.vm().flushesBehind()) {
+  private static void flushAhead(List<Ready> ready, VmSnapshotSpec spec) throws IOException {
+    // A hypervisor also flushes served disks when it pauses the guest.
+    if (!spec.memory() && ready.stream().allMatch(each -> each.writer.vm().flushesBehind())) {
       return;
     }
-    for (LiveDisk disk : disks) {
-      Path file = disk.open().file();
+    for (Ready each : ready) {
+      Path file = each.disk.open().file();
       try (Fd fd = Fd.open(file, 0)) {
         fd.fdatasync();
       } catch (SystemCallException e) {

@@ -36,26 +36,27 @@ public record GuestAddress(String server, String guest) {
     return ServerAddress.socket(server);
   }
 
-  /// Asks the hypervisor which disks the VM gets from the server.
-  ///
-  /// @param onlyRunning return none if the VM is off
-  List<String> disks(boolean onlyRunning) throws VmException {
+  /// @param disks those that the VM gets from the server
+  record Seen(VmState state, List<String> disks) {}
+
+  /// Asks the hypervisor.
+  Seen inspect() throws VmException {
     try (RunningVm vm = VmLinks.connect(guest)) {
-      return onlyRunning && vm.state() == VmState.OFF
-          ? List.of()
-          : vm.served().stream()
+      return new Seen(
+          vm.state(),
+          vm.served().stream()
               .filter(disk -> ServerAddress.serves(server, disk))
               .map(ServedDisk::name)
-              .toList();
+              .toList());
     }
   }
 
   /// Has the server open the disks of a running guest that has not connected. The caller must not
   /// hold their locks.
   public void reserveDisks(DiskWriters writers) throws VmException {
-    List<String> disks = disks(true);
-    if (!disks.isEmpty()) {
-      writers.connect(server).reserve(disks);
+    Seen seen = inspect();
+    if (seen.state != VmState.OFF && !seen.disks.isEmpty()) {
+      writers.connect(server).reserve(seen.disks);
     }
   }
 }

@@ -19,22 +19,34 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// A file beside the server's sockets, which holds the address of a guest while that may be frozen.
+/// A file beside the server's sockets that is not empty while a snapshot may have frozen or paused
+/// a guest. Its lines are the guest's address and its [Duty]s; earlier versions wrote the address
+/// alone, which means [Duty#THAW].
 ///
-/// The program that freezes or thaws the guest locks the file. An address in a file without a lock
-/// was left, and the server thaws that guest. The file is emptied and never deleted, so that all
-/// programs lock the same one.
+/// The process that works on the guest locks the file. The server discharges the duties in a file
+/// that is not locked. The file is emptied and never deleted, so that all processes lock the same
+/// one.
 ///
-/// The journal cannot do this. The server recovers a disk before it opens it, and a guest has to
-/// write to its disks in order to thaw.
+/// The journal cannot do this. The server recovers a disk before it opens it, and a guest needs its
+/// disks in order to thaw or resume.
 public final class GuestMarker implements Closeable {
   private static final String SUFFIX = ".frozen";
   private static final Duration BETWEEN_ATTEMPTS = Duration.ofMillis(50);
   private static final int ATTEMPTS = 120;
+
+  /// What the guest needs after an interrupted snapshot. The names are stored.
+  enum Duty {
+    /// Its hypervisor may still be switching layers or saving memory.
+    SETTLE,
+    /// The same, and the guest was running before.
+    RESUME,
+    THAW
+  }
 
   private final Path file;
   private final Fd fd;
@@ -49,19 +61,19 @@ public final class GuestMarker implements Closeable {
     return vm.socket().resolveSibling(name + SUFFIX);
   }
 
-  /// Waits for a server that is thawing the guest. Null if another program keeps the lock.
+  /// Waits for a server that is working on the guest. Null if another process keeps the lock.
   static @Nullable GuestMarker take(GuestAddress vm) throws IOException {
     Path file = file(vm);
     if (Files.notExists(file)) {
       Ownership server = Ownership.of(vm.socket());
       server.giveTo(Files.createFile(file));
     }
-    GuestMarker note = take(file);
-    for (int i = 0; note == null && i < ATTEMPTS; i++) {
+    GuestMarker marker = take(file);
+    for (int i = 0; marker == null && i < ATTEMPTS; i++) {
       Pause.REAL.pause(BETWEEN_ATTEMPTS);
-      note = take(file);
+      marker = take(file);
     }
-    return note;
+    return marker;
   }
 
   private static @Nullable GuestMarker take(Path file) throws IOException {
@@ -77,68 +89,94 @@ public final class GuestMarker implements Closeable {
     }
   }
 
-  boolean isSet() throws IOException {
+  private boolean isSet() throws IOException {
     return Files.size(file) > 0;
   }
 
-  /// Needs no flush: a guest does not outlive the host.
-  void set(String guest) throws IOException {
-    fd.pwrite(0, ByteBuffer.wrap(guest.getBytes(StandardCharsets.UTF_8)));
+  /// Fills an empty marker. Needs no flush, because a guest does not outlive the host.
+  void set(String guest, Set<Duty> duties) throws IOException {
+    StringBuilder text = new StringBuilder(guest);
+    duties.forEach(duty -> text.append('\n').append(duty.name()));
+    fd.pwrite(0, ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.UTF_8)));
   }
 
   void clear() throws IOException {
     fd.ftruncate(0);
   }
 
-  /// Thaws the guests that were left frozen, as far as they answer. Returns their addresses.
+  /// Does what the marker asks for, and clears it. Returns false if the guest has not thawed yet.
+  boolean discharge(RunningVm guest) throws IOException {
+    if (!isSet()) {
+      return true;
+    }
+    List<String> duties = Files.readString(file).lines().skip(1).toList();
+    boolean resume = duties.contains(Duty.RESUME.name());
+    if (resume || duties.contains(Duty.SETTLE.name())) {
+      guest.recover(List.of(), false);
+    }
+    if (resume && guest.state() == VmState.PAUSED) {
+      guest.resume();
+    }
+    if ((duties.isEmpty() || duties.contains(Duty.THAW.name())) && !guest.thaw()) {
+      return false;
+    }
+    clear();
+    return true;
+  }
+
+  /// Resumes and thaws the guests of interrupted snapshots, as far as they answer. Returns their
+  /// addresses.
   ///
   /// @param folder of the server's sockets
-  public static List<String> thawAllLeft(Path folder) throws IOException {
-    List<String> thawed = new CopyOnWriteArrayList<>();
-    List<Path> notes = new ArrayList<>();
+  public static List<String> releaseAll(Path folder) throws IOException {
+    List<String> released = new CopyOnWriteArrayList<>();
+    List<Path> markers = new ArrayList<>();
     try (var files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
-      files.forEach(notes::add);
+      files.forEach(markers::add);
     }
     // No guest waits for another one that fails, or does not answer.
     Together.each(
-        notes,
+        markers,
         file -> {
-          String guest = Files.readString(file);
-          if (!guest.isEmpty() && thawLeft(file, guest)) {
-            thawed.add(guest);
+          String guest = Files.readString(file).lines().findFirst().orElse("");
+          if (!guest.isEmpty() && release(file, guest)) {
+            released.add(guest);
           }
         });
-    return thawed;
+    return released;
   }
 
-  /// Thaws one guest, if it was left frozen and answers.
-  public static void thawLeft(GuestAddress vm) throws IOException {
+  /// Like [#releaseAll], for one guest.
+  public static void release(GuestAddress vm) throws IOException {
     if (Files.exists(file(vm))) {
-      thawLeft(file(vm), vm.guest());
+      release(file(vm), vm.guest());
     }
   }
 
   /// Takes the monitor before the lock, as a snapshot does.
-  private static boolean thawLeft(Path file, String guest) throws IOException {
-    if (!isLeft(file)) {
+  private static boolean release(Path file, String guest) throws IOException {
+    if (!isAbandoned(file)) {
       return false;
     }
     try (RunningVm vm = reach(guest);
-        GuestMarker note = take(file)) {
-      if (note == null || !note.isSet() || (vm != null && !vm.thaw())) {
+        GuestMarker marker = take(file)) {
+      if (marker == null || !marker.isSet()) {
         return false;
       }
-      note.clear();
-      return true;
+      if (vm == null) {
+        marker.clear();
+        return true;
+      }
+      return marker.discharge(vm);
     } catch (VmException _) {
-      // The note stays for the server's next look.
+      // The marker stays for the server's next check.
       return false;
     }
   }
 
-  private static boolean isLeft(Path file) throws IOException {
-    try (GuestMarker note = take(file)) {
-      return note != null && note.isSet();
+  private static boolean isAbandoned(Path file) throws IOException {
+    try (GuestMarker marker = take(file)) {
+      return marker != null && marker.isSet();
     }
   }
 

@@ -30,13 +30,16 @@ final class ServedVm implements RunningVm {
   private final List<String> wanted;
   private final List<ServingWriter.Export> open;
   private final @Nullable GuestAddress address;
+  private final VmState state;
   private @Nullable RunningVm guest;
 
   private ServedVm(
       ServingWriter writer,
       List<String> wanted,
       List<ServingWriter.Export> open,
-      @Nullable GuestAddress address) {
+      @Nullable GuestAddress address,
+      VmState state) {
+    this.state = state;
     this.writer = writer;
     this.wanted = wanted;
     this.open = open;
@@ -46,7 +49,11 @@ final class ServedVm implements RunningVm {
   /// @param address see [ServerAddress]; a plain server stands for all its disks
   static RunningVm connect(DiskWriters writers, String address) throws VmException {
     GuestAddress guest = GuestAddress.parse(address);
-    List<String> wanted = guest == null ? ServerAddress.disks(address) : guest.disks(false);
+    GuestAddress.Seen seen =
+        guest == null
+            ? new GuestAddress.Seen(VmState.RUNNING, ServerAddress.disks(address))
+            : guest.inspect();
+    List<String> wanted = seen.disks();
     if (guest != null && wanted.isEmpty()) {
       throw new VmGoneException("it has no disk from varve serve any more", null);
     }
@@ -55,7 +62,9 @@ final class ServedVm implements RunningVm {
     if (!wanted.isEmpty() && open.isEmpty()) {
       throw new VmGoneException("no client of the server has " + String.join(", ", wanted), null);
     }
-    return new ServedVm(writer, wanted, open, guest);
+    // Another client has the disks of a VM that is off, so they are still being written.
+    VmState state = seen.state() == VmState.OFF ? VmState.RUNNING : seen.state();
+    return new ServedVm(writer, wanted, open, guest, state);
   }
 
   /// Waits for a server that is starting, or a snapshot of the VM would omit disks.
@@ -90,7 +99,7 @@ final class ServedVm implements RunningVm {
 
   @Override
   public VmState state() {
-    return VmState.RUNNING;
+    return state;
   }
 
   @Override
@@ -116,9 +125,8 @@ final class ServedVm implements RunningVm {
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
     SwitchOutcome outcome =
-        address != null && order.quiesce() && order.memory() == null
-            ? new GuestSwitch(address, writer, guest(address), order.freezeTimeoutOrDefault())
-                .run(layers)
+        address != null && (order.quiesce() || order.memory() != null)
+            ? new GuestSwitch(address, writer, guest(address)).run(layers, List.of(), order)
             : writer.switchTo(layers, order);
     return outcome.and(
         wanted.stream()
@@ -176,7 +184,10 @@ final class ServedVm implements RunningVm {
 
   @Override
   public void goOn(SavedMemory memory) throws VmException {
-    throw new VmException("the server cannot save or load VM memory", "");
+    if (address == null) {
+      throw ServingWriter.noGuest("load its memory", "Start it normally.");
+    }
+    guest(address).goOn(memory);
   }
 
   @Override

@@ -31,7 +31,7 @@ public final class ServerAddress {
 
   /// True if a VM gets this disk from that server, whose sockets share a directory.
   static boolean serves(String address, ServedDisk disk) {
-    return Objects.equals(disk.socket().getParent(), socket(address).getParent());
+    return Objects.equals(disk.nbdSocket().getParent(), socket(address).getParent());
   }
 
   /// The disks after the `#`.
