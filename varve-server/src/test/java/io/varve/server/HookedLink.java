@@ -3,6 +3,7 @@ package io.varve.server;
 
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmLink;
 import java.lang.reflect.InvocationHandler;
@@ -12,9 +13,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.function.Executable;
 
-/// Reaches a real VM as `hooked:ADDRESS`, and lets a test act between the steps of a freeze.
+/// Reaches a real VM as `hooked:ADDRESS`, and lets a test act between the steps of a switch.
 public final class HookedLink implements VmLink {
   private static final Map<String, Executable> AFTER = new ConcurrentHashMap<>();
 
@@ -31,6 +33,25 @@ public final class HookedLink implements VmLink {
   /// Acts once, when the guest was told to thaw them.
   static void afterThawing(Executable act) {
     AFTER.put("end", act);
+  }
+
+  /// Acts once, when the hypervisor has paused the guest and switched, and the server has not.
+  static void betweenWriters(Executable act) {
+    AFTER.put("whilePaused", act);
+  }
+
+  private static SwitchOrder hooked(SwitchOrder order) {
+    SwitchOrder.Step real = order.whilePaused();
+    Executable act = real == null ? null : AFTER.remove("whilePaused");
+    if (act == null) {
+      return order;
+    }
+    SwitchOrder.Step step =
+        () -> {
+          Assertions.assertDoesNotThrow(act);
+          real.run();
+        };
+    return new SwitchOrder(order.quiesce(), order.memory(), order.freezeTimeout(), step);
   }
 
   @Override
@@ -53,6 +74,9 @@ public final class HookedLink implements VmLink {
     InvocationHandler calls =
         (_, method, arguments) -> {
           try {
+            if (method.getName().equals("switchTo")) {
+              arguments[1] = hooked((SwitchOrder) arguments[1]);
+            }
             Object answer = method.invoke(real, arguments);
             Executable act = AFTER.remove(method.getName());
             if (act != null) {

@@ -17,7 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 
 /// A server in a process of its own, to be killed.
-final class ServerProcess implements Closeable {
+public final class ServerProcess implements Closeable {
   private final Process process;
 
   /// Its log so far.
@@ -26,7 +26,7 @@ final class ServerProcess implements Closeable {
   private final Thread reader;
 
   /// @param words what it serves in addition to the home's list
-  ServerProcess(Path home, Path sockets, String... words) throws IOException {
+  public ServerProcess(Path home, Path sockets, String... words) throws IOException {
     process =
         java(ServerProcess.class, home.toString(), sockets.toString(), String.join(" ", words));
     BufferedReader out = process.inputReader();
@@ -133,7 +133,7 @@ final class ServerProcess implements Closeable {
   }
 
   /// Kills it as by `kill -9`.
-  void kill() throws IOException {
+  public void kill() throws IOException {
     signalKill();
     awaitEnd();
   }

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | `switch` | `layers` |
 /// | `look-again` | `device` |
+/// | `grow` | `device`, `size` |
 /// | `settle` | |
 /// | `keep` | `disks` |
 /// | `revert` | `vm`, `disks`, `snapshot`, `keepAs` |
@@ -21,7 +22,8 @@ public record WriterRequest(
     List<String> disks,
     @Nullable String vm,
     @Nullable String snapshot,
-    @Nullable String keepAs) {
+    @Nullable String keepAs,
+    @Nullable Long size) {
 
   /// An empty overlay that a disk is to switch to.
   public record Layer(@Nullable String device, @Nullable String file, @Nullable UUID layer) {}

@@ -3,6 +3,7 @@ package io.varve.engine.model;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// A VM that was cloned.
@@ -14,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// @param left writable disks of the original that the clone does not have, by device
 /// @param changes how its definition differs from the original's, apart from its name, UUID, MAC
 ///   addresses and `disks`
-/// @param served true if the original gets its disks from `varve serve`. The clone is defined with
-///   files regardless, until its disks are attached
+/// @param served `nbd` or `vhost`, by the address of each disk whose original comes from `varve
+///   serve`. The clone is defined with files regardless, until its disks are attached
 /// @param warnings steps that failed without harm to the clone, one sentence each
 public record VmCloneOutcome(
     String name,
@@ -24,7 +25,7 @@ public record VmCloneOutcome(
     List<Path> files,
     List<String> left,
     List<VmCloneChange> changes,
-    boolean served,
+    Map<String, String> served,
     List<String> warnings) {
   public VmCloneOutcome(
       String name,
@@ -32,6 +33,6 @@ public record VmCloneOutcome(
       List<CloneOutcome> disks,
       List<Path> files,
       List<String> left) {
-    this(name, address, disks, files, left, List.of(), false, List.of());
+    this(name, address, disks, files, left, List.of(), Map.of(), List.of());
   }
 }

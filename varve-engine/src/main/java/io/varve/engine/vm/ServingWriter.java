@@ -26,6 +26,12 @@ public interface ServingWriter extends DiskWriter {
   /// Closes the layers that another process has merged away. Returns false if there were none.
   boolean reload(String device) throws VmException;
 
+  /// Makes an open disk larger, durably, and notifies its clients. Returns false, with no effect,
+  /// unless every client's protocol can report that.
+  default boolean grow(String device, long size) throws VmException {
+    return false;
+  }
+
   /// Returns when all earlier requests have finished.
   void settle() throws VmException;
 

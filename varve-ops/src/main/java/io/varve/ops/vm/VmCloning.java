@@ -9,7 +9,6 @@ import io.varve.api.vm.ClonedVms;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
@@ -36,7 +35,8 @@ final class VmCloning {
         context.varve().vms().clone(request.vm(), request.snapshot(), names, request.full())) {
       clone.disks().forEach(each -> context.concerns(each.disk().pool()));
       List<String> warnings = new ArrayList<>(clone.warnings());
-      boolean served = clone.served() && clone.address() != null && serve(clone, context, warnings);
+      boolean served =
+          !clone.served().isEmpty() && clone.address() != null && serve(clone, context, warnings);
       clones.add(
           new ClonedVm(
               clone.name(),
@@ -56,8 +56,7 @@ final class VmCloning {
   private static boolean serve(
       VmCloneOutcome clone, OperationContext context, List<String> warnings) {
     boolean all = true;
-    for (CloneOutcome made : clone.disks()) {
-      String disk = made.disk().address();
+    for (String disk : clone.served().keySet()) {
       try {
         ExportHandlers.attach(new AttachDisk(disk, clone.name(), false, false), context);
       } catch (IOException | VarveException | ApiException e) {

@@ -65,6 +65,10 @@ public final class WriterHandlers {
       case "look-again" -> {
         return new WriterReply(null, writer.reload(required("device", request.device())));
       }
+      case "grow" -> {
+        String device = required("device", request.device());
+        return new WriterReply(null, writer.grow(device, required("size", request.size())));
+      }
       case "settle" -> writer.settle();
       case "keep" -> writer.reserve(request.disks());
       case "revert" ->

@@ -65,7 +65,8 @@ final class RemoteWriter implements ServingWriter {
       String order, List<WriterRequest.Layer> layers, @Nullable String device, List<String> disks)
       throws VmException {
     return send(
-        ExportOperations.WRITER, new WriterRequest(order, layers, device, disks, null, null, null));
+        ExportOperations.WRITER,
+        new WriterRequest(order, layers, device, disks, null, null, null, null));
   }
 
   @Override
@@ -85,6 +86,13 @@ final class RemoteWriter implements ServingWriter {
   }
 
   @Override
+  public boolean grow(String device, long size) throws VmException {
+    WriterRequest request =
+        new WriterRequest("grow", List.of(), device, List.of(), null, null, null, size);
+    return Boolean.TRUE.equals(send(ExportOperations.WRITER, request).changed());
+  }
+
+  @Override
   public void settle() throws VmException {
     call("settle", List.of(), null, List.of());
   }
@@ -99,6 +107,6 @@ final class RemoteWriter implements ServingWriter {
       throws VmException {
     send(
         ExportOperations.WRITER,
-        new WriterRequest("revert", List.of(), null, disks, vm, snapshot, keepAs));
+        new WriterRequest("revert", List.of(), null, disks, vm, snapshot, keepAs, null));
   }
 }

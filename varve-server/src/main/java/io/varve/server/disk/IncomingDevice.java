@@ -9,10 +9,14 @@ import io.varve.server.relay.RelayDevice;
 import io.varve.server.relay.RelayLostException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.BlockingDeque;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingDeque;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One client's disk during and after its migration to this host. Thread-safe.
@@ -24,11 +28,14 @@ final class IncomingDevice implements BlockDevice {
   private static final long MIN_DELAY_MILLIS = 10;
   private static final long MAX_DELAY_MILLIS = 500;
 
+  /// Each costs a connection and a thread on the source.
+  private static final int REQUEST_LANES = 16;
+
   private final IncomingDisks.Route route;
-  private final Lane requests = new Lane();
+  private final Lanes requests = new Lanes(REQUEST_LANES);
 
   /// A flush must not delay other requests.
-  private final Lane flushes = new Lane();
+  private final Lanes flushes = new Lanes(1);
 
   private final CountDownLatch stopped = new CountDownLatch(1);
   private volatile @Nullable DeviceLease local;
@@ -37,6 +44,22 @@ final class IncomingDevice implements BlockDevice {
 
   IncomingDevice(IncomingDisks.Route route) {
     this.route = route;
+  }
+
+  /// Lets requests overlap. A request keeps its lane while it is repeated, and the lane that was
+  /// used last comes first, so that only as many are connected as the client needs.
+  private final class Lanes {
+    final List<Lane> all;
+    final BlockingDeque<Lane> idle;
+
+    Lanes(int count) {
+      all = Stream.generate(Lane::new).limit(count).toList();
+      idle = new LinkedBlockingDeque<>(all);
+    }
+
+    void drop() {
+      all.forEach(lane -> lane.drop(lane.relay.get()));
+    }
   }
 
   /// A relay stream, which is replaced when it breaks.
@@ -96,8 +119,8 @@ final class IncomingDevice implements BlockDevice {
 
   /// Connects once, without retrying.
   void open() throws IOException {
-    size = requests.device().size();
-    flushes.device();
+    size = requests.all.getFirst().device().size();
+    flushes.all.getFirst().device();
   }
 
   private synchronized BlockDevice openHere() throws IOException {
@@ -120,6 +143,25 @@ final class IncomingDevice implements BlockDevice {
 
   private interface Request<T> {
     T run(BlockDevice device) throws IOException;
+  }
+
+  private <T> T run(Lanes lanes, Request<T> request) throws IOException {
+    DeviceLease lease = local;
+    if (lease != null) {
+      return request.run(lease.device());
+    }
+    Lane lane;
+    try {
+      lane = lanes.idle.takeFirst();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted while waiting for the relay", e);
+    }
+    try {
+      return run(lane, request);
+    } finally {
+      lanes.idle.addFirst(lane);
+    }
   }
 
   private <T> T run(Lane lane, Request<T> request) throws IOException {
@@ -173,8 +215,8 @@ final class IncomingDevice implements BlockDevice {
   }
 
   private void dropRelays() {
-    requests.drop(requests.relay.get());
-    flushes.drop(flushes.relay.get());
+    requests.drop();
+    flushes.drop();
   }
 
   /// Fails the requests that are waiting for the source.
@@ -194,7 +236,8 @@ final class IncomingDevice implements BlockDevice {
 
   @Override
   public long size() {
-    return size;
+    DeviceLease lease = local;
+    return lease == null ? size : lease.device().size();
   }
 
   @Override
@@ -206,9 +249,9 @@ final class IncomingDevice implements BlockDevice {
     void run(BlockDevice device) throws IOException;
   }
 
-  private void perform(Lane lane, Action action) throws IOException {
+  private void perform(Lanes lanes, Action action) throws IOException {
     run(
-        lane,
+        lanes,
         device -> {
           action.run(device);
           return true;

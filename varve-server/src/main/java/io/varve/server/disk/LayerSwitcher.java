@@ -3,6 +3,8 @@ package io.varve.server.disk;
 
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.vm.NewLayer;
+import io.varve.image.chain.Chain;
+import io.varve.image.device.DeviceClient;
 import io.varve.image.threads.Together;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,8 +17,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
-/// Switches open disks to new layers and reloads their chains. A disk takes one such request at a
-/// time, and never waits for a request to another disk. Thread-safe.
+/// Switches open disks to new layers, reloads their chains and grows them. A disk takes one such
+/// request at a time, and never waits for a request to another disk. Thread-safe.
 final class LayerSwitcher {
   private final OpenDiskTable table;
 
@@ -78,6 +80,28 @@ final class LayerSwitcher {
   /// See [io.varve.engine.vm.ServingWriter#reload].
   boolean reload(String key) throws IOException {
     return inTurn(List.of(key), disks -> disks.getFirst().held().lookAgain());
+  }
+
+  /// See [io.varve.engine.vm.ServingWriter#grow].
+  boolean grow(String key, long size) throws IOException {
+    return inTurn(
+        List.of(key),
+        disks -> {
+          OpenDisk disk = disks.getFirst();
+          Chain chain = disk.held().chain();
+          if (size < chain.size()
+              || table.migration(disk.known()) != null
+              || !disk.connections().stream().allMatch(each -> each.protocol().equals("vhost"))) {
+            return false;
+          }
+          try {
+            chain.resize(size);
+            chain.flush();
+          } finally {
+            disk.connections().forEach(DeviceClient::resized);
+          }
+          return true;
+        });
   }
 
   /// Returns when all earlier requests have finished.

@@ -81,6 +81,11 @@ final class LocalWriter implements ServingWriter {
   }
 
   @Override
+  public boolean grow(String device, long size) throws VmException {
+    return call(() -> switcher.grow(device, size));
+  }
+
+  @Override
   public void settle() {
     switcher.settle();
   }

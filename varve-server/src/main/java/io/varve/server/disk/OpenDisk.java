@@ -112,6 +112,10 @@ final class OpenDisk {
     return clients.size();
   }
 
+  List<DeviceClient> connections() {
+    return clients.stream().map(client -> client.connection).toList();
+  }
+
   /// True while its files may be locked although [#heldNow] returns null.
   boolean isOpening() {
     return opening;

@@ -24,6 +24,8 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 
 /// A disk that another host has open. Thread-safe; requests are sent one at a time.
 ///
@@ -71,6 +73,10 @@ public final class RelayDevice implements BlockDevice, Closeable {
         return result.receive();
       }
       failure = in.readUTF();
+    } catch (InternalError e) {
+      // The client has truncated the memory of a buffer, in the middle of a message.
+      stream.close();
+      throw new IOException("a buffer of the request is not accessible", e);
     } catch (IOException e) {
       RelayLostException lost = new RelayLostException("the relay has ended: " + e, e);
       try {
@@ -102,19 +108,31 @@ public final class RelayDevice implements BlockDevice, Closeable {
   }
 
   private interface Transfer {
-    void run(long offset, ByteBuffer piece) throws IOException;
+    void run(long offset, List<ByteBuffer> pieces, int length) throws IOException;
   }
 
-  private static void inPieces(long offset, ByteBuffer[] buffers, Transfer transfer)
+  /// Gathers the buffers into as few messages as possible.
+  private static void inMessages(long offset, ByteBuffer[] buffers, Transfer transfer)
       throws IOException {
     long at = offset;
+    List<ByteBuffer> pieces = new ArrayList<>();
+    int gathered = 0;
     for (ByteBuffer whole : buffers) {
       for (int start = whole.position(); start < whole.limit(); ) {
-        int length = Math.min(MAX_DATA, whole.limit() - start);
-        transfer.run(at, whole.slice(start, length));
+        int length = Math.min(MAX_DATA - gathered, whole.limit() - start);
+        pieces.add(whole.slice(start, length));
         start += length;
-        at += length;
+        gathered += length;
+        if (gathered == MAX_DATA) {
+          transfer.run(at, pieces, gathered);
+          at += gathered;
+          pieces.clear();
+          gathered = 0;
+        }
       }
+    }
+    if (gathered > 0) {
+      transfer.run(at, pieces, gathered);
     }
     for (ByteBuffer whole : buffers) {
       whole.position(whole.limit());
@@ -123,32 +141,39 @@ public final class RelayDevice implements BlockDevice, Closeable {
 
   @Override
   public void read(long offset, ByteBuffer... targets) throws IOException {
-    inPieces(
+    inMessages(
         offset,
         targets,
-        (at, piece) -> exchange(() -> header(READ, 0, at, piece.remaining()), () -> fill(piece)));
+        (at, pieces, length) -> exchange(() -> header(READ, 0, at, length), () -> fill(pieces)));
   }
 
-  private boolean fill(ByteBuffer piece) throws IOException {
-    while (piece.hasRemaining()) {
-      int length = Math.min(buffer.length, piece.remaining());
-      in.readFully(buffer, 0, length);
-      piece.put(buffer, 0, length);
+  private boolean fill(List<ByteBuffer> pieces) throws IOException {
+    for (ByteBuffer piece : pieces) {
+      while (piece.hasRemaining()) {
+        int length = Math.min(buffer.length, piece.remaining());
+        in.readFully(buffer, 0, length);
+        piece.put(buffer, 0, length);
+      }
     }
     return true;
   }
 
   @Override
   public void write(long offset, ByteBuffer... sources) throws IOException {
-    inPieces(offset, sources, (at, piece) -> exchange(() -> send(at, piece), () -> true));
+    inMessages(
+        offset,
+        sources,
+        (at, pieces, length) -> exchange(() -> send(at, pieces, length), () -> true));
   }
 
-  private void send(long offset, ByteBuffer piece) throws IOException {
-    header(WRITE, 0, offset, piece.remaining());
-    while (piece.hasRemaining()) {
-      int length = Math.min(buffer.length, piece.remaining());
-      piece.get(buffer, 0, length);
-      out.write(buffer, 0, length);
+  private void send(long offset, List<ByteBuffer> pieces, int total) throws IOException {
+    header(WRITE, 0, offset, total);
+    for (ByteBuffer piece : pieces) {
+      while (piece.hasRemaining()) {
+        int length = Math.min(buffer.length, piece.remaining());
+        piece.get(buffer, 0, length);
+        out.write(buffer, 0, length);
+      }
     }
   }
 

@@ -225,7 +225,7 @@ class LibvirtInventoryIT {
   }
 
   @Test
-  void aServedDiskBesideFilesIsReplicatedAndFailsTheScheduleOfItsVm() throws IOException {
+  void aServedDiskBesideFilesIsScheduledAndReplicatedWithItsVm() throws IOException {
     define("web", bed.diskXml("web", "vda") + bed.diskXml("logs", "vdb"));
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
     cli.ok("schedule", "set", "vm:web", "--keep", "3");
@@ -234,13 +234,12 @@ class LibvirtInventoryIT {
     try (TypedServer _ = bed.serve("--group", bed.group())) {
       cli.ok("attach", "p/logs", "--vm", "web");
 
-      Cli.Result upkeep = cli.run("upkeep");
-      assertThat(upkeep.code()).isEqualTo(1);
-      assertThat(upkeep.out()).contains("no snapshot of p/logs", "varve schedule set p/logs");
-      assertThat(firstByte("usb/logs")).isEqualTo(9);
-
-      cli.ok("schedule", "set", "p/logs", "--keep", "3");
       cli.ok("upkeep");
+      assertThat(firstByte("usb/logs")).isEqualTo(9);
+      JsonNode vm = cli.ok("vm", "show", "web", "--json").json();
+      assertThat(vm.get("excluded")).isEmpty();
+      assertThat(vm.get("snapshots")).isNotEmpty();
+      assertThat(vm.get("snapshots").findValues("excluded")).allMatch(JsonNode::isEmpty);
     }
   }
 

@@ -16,6 +16,10 @@ import org.w3c.dom.Element;
 final class SnapshotXml {
   private SnapshotXml() {}
 
+  static String of(Definition domain, List<NewLayer> layers, @Nullable Path memory) {
+    return of(domain, layers, memory, false);
+  }
+
   /// @param domain the live definition
   /// @param memory where its memory goes, null for none
   /// @param stayPaused marks the served disks as `manual`, so that libvirt leaves the guest paused

@@ -54,7 +54,12 @@ record VhostDisk(ServedDisk disk, Entry device, String chardev) {
   /// True if all memory back ends of the VM are shared.
   static boolean sharesMemory(Monitor monitor) throws VmException {
     List<Answer> backEnds = monitor.ask("query-memdev").parts("return");
-    return !backEnds.isEmpty() && backEnds.stream().allMatch(each -> each.flag("share"));
+    for (Answer backEnd : backEnds) {
+      if (!backEnd.flag("share")) {
+        return false;
+      }
+    }
+    return !backEnds.isEmpty();
   }
 
   /// Hot-plugs a disk.

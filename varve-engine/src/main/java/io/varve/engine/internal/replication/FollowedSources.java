@@ -15,7 +15,6 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
@@ -30,7 +29,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /// The pools, disks and VMs that this home's upkeep replicates. The destinations are stored in
 /// [FollowFiles]; a pool records only that a replica is followed.
@@ -189,12 +187,7 @@ final class FollowedSources {
   private static List<String> disks(VmView vm) {
     // SourceGroup names the disks that are not in the VM's snapshots.
     List<String> disks =
-        Stream.concat(
-                vm.disks().stream().map(VmDiskView::disk),
-                vm.excluded().stream().map(ExcludedDisk::served))
-            .filter(Objects::nonNull)
-            .distinct()
-            .toList();
+        vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().toList();
     if (disks.isEmpty()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

@@ -303,8 +303,10 @@ final class DisksImpl implements Disks {
         .onDisk(
             disk.diskOnly(),
             found -> {
-              UsedDisks.requireNoGuest(parts, found, null);
-              parts.resize().resize(found, newSize, allowShrink);
+              if (!parts.resize().growServed(found, newSize)) {
+                UsedDisks.requireNoGuest(parts, found, null);
+                parts.resize().resize(found, newSize, allowShrink);
+              }
               return parts.diskViews().of(parts.resolver().again(found.disk().id(), disk));
             });
   }

@@ -48,6 +48,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -79,13 +80,13 @@ final class VmClones {
   /// @param devices its writable disks in pools, by device
   /// @param inPools its disks in pools, including read-only ones; its snapshots cover all of them
   /// @param left its other writable devices
-  /// @param served true if `devices` come from the server
+  /// @param served the protocol of those `devices` that come from the server
   private record Original(
       VmRegistry.Entry entry,
       Map<String, Resolver.Found> devices,
       List<Resolver.Found> inPools,
       Set<String> left,
-      boolean served) {
+      Map<String, String> served) {
     List<Resolver.Found> disks() {
       return List.copyOf(devices.values());
     }
@@ -146,7 +147,7 @@ final class VmClones {
     Map<String, Resolver.Found> devices = new LinkedHashMap<>();
     List<Resolver.Found> inPools = new ArrayList<>();
     Set<String> left = new LinkedHashSet<>();
-    boolean served = false;
+    Map<String, String> served = new LinkedHashMap<>();
     try (Runner runner = parts.runners().connectGuest(name)) {
       RunningVm vm = runner.vm();
       for (VmDisk disk : ServedFiles.withLocal(parts, vm)) {
@@ -164,7 +165,7 @@ final class VmClones {
       }
       for (ServedDisk disk : vm.served()) {
         if (devices.containsKey(disk.device())) {
-          served = true;
+          served.put(disk.device(), disk.isVhost() ? "vhost" : "nbd");
         } else if (disk.writable()) {
           left.add(disk.device());
         }
@@ -240,6 +241,9 @@ final class VmClones {
         List<VmFile> files = copy(firmware.get(i), undo);
         Map<String, Path> opens = new LinkedHashMap<>();
         own.forEach((device, clone) -> opens.put(device, clone.disk().file()));
+        Map<String, String> served = new LinkedHashMap<>();
+        original.served.forEach((device, protocol) ->
+            served.put(Objects.requireNonNull(own.get(device)).disk().address(), protocol));
         VmCopy copy = new VmCopy(names.get(i), opens, original.left, files);
         List<VmCloneChange> changes = changes(original, copy);
         vms.add(
@@ -250,7 +254,7 @@ final class VmClones {
                 files.stream().map(VmFile::file).toList(),
                 List.copyOf(original.left),
                 changes,
-                original.served,
+                served,
                 files.isEmpty() && hasFirmware(state)
                     ? List.of("The UEFI variables were not copied: their location is unknown.")
                     : List.of()));

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.service;
 
 import io.varve.engine.DamagedException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Pause;
@@ -26,7 +27,6 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmLinks;
-import io.varve.engine.model.DiskAddress;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;

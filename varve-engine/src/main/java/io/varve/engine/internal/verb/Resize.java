@@ -13,8 +13,10 @@ import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.vm.DiskWriters;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.bitmap.BitmapState;
@@ -32,10 +34,12 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   record Resized(UUID disk, String file) {}
 
   private final Sources sources;
+  private final DiskWriters writers;
 
-  public Resize(Context context, Journal journal, Sources sources) {
+  public Resize(Context context, Journal journal, Sources sources, DiskWriters writers) {
     super("disk-resize", Resized.class, context, journal);
     this.sources = sources;
+    this.writers = writers;
   }
 
   /// Resizes, under the family's lock.
@@ -61,6 +65,49 @@ public final class Resize extends StepListOperation<Resize.Resized> {
                     disk.chain().flush();
                   }
                 }));
+  }
+
+  /// Has the server grow a disk under its connected clients. The caller holds the family's lock.
+  ///
+  /// @return false if the disk has no client, or would not grow; nothing was changed
+  /// @throws RefusedException if a client could not be notified
+  public boolean growServed(Resolver.Found found, long newSize) throws IOException {
+    requireSize(newSize);
+    String server = writers.serverOf(found);
+    String device = found.disk().id().toString();
+    if (server == null
+        || newSize <= found.disk().size()
+        || writers.statuses(found.site().row().id()).stream()
+            .flatMap(status -> status.open().stream())
+            .noneMatch(open -> open.disk().device().equals(device) && open.clients() > 0)) {
+      return false;
+    }
+    LayerRow active = Layers.active(context, found.disk());
+    requireAllowed(found, active, newSize, false);
+    run(
+        found.site(),
+        found.disk().family(),
+        new Resized(found.disk().id(), active.file()),
+        steps ->
+            steps.step(
+                "resize",
+                () -> {
+                  if (!writers.connect(server).grow(device, newSize)) {
+                    throw cannotNotify(found.address());
+                  }
+                }));
+    return true;
+  }
+
+  private static RefusedException cannotNotify(String disk) {
+    return new RefusedException(
+        ProblemCode.VM_RUNS,
+        ("a client of varve serve has disk '%s' open, and cannot be told a new size over NBD or"
+                + " during a migration")
+            .formatted(disk),
+        ("Shut its VM down first. A disk can grow under a running guest after: varve attach %s"
+                + " --vhost --vm VM")
+            .formatted(disk));
   }
 
   /// Removes the dirty bitmaps that cannot follow a resize, so that the next backup is a full one:
@@ -112,10 +159,23 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     return Math.ceilDiv(Math.ceilDiv(size, tableCovers) * 8, cluster) * cluster;
   }
 
+  /// A server completes a request whose sender has died.
+  private void awaitServer(PoolSite site, UUID disk) throws IOException {
+    String server =
+        writers.serverOf(
+            new Resolver.Found(site, context.read(tx -> Layers.requireDisk(tx, disk))));
+    if (server != null && !writers.isGone(server)) {
+      writers.connect(server).settle();
+    }
+  }
+
   /// The file has the size, whatever the operation came to.
   @Override
   protected void list(Steps steps, Resized it) {
     steps.commit(() -> {
+      if (steps.recovering()) {
+        awaitServer(steps.site(), it.disk);
+      }
       long size = NewImage.of(steps.site().file(it.file)).size();
       return tx -> tx.update(Layers.requireDisk(tx, it.disk).withSize(size));
     });

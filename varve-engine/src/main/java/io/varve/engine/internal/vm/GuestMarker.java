@@ -6,6 +6,7 @@ import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;

@@ -10,6 +10,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+
+/// Operations on libvirt domains that have served disks, alone or beside files.
+@Tag("interop")
+class LibvirtServedIT {
+  private static LibvirtDaemon daemon;
+
+  @BeforeAll
+  static void start() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  private static Cli.Result attach(LibvirtBed bed, String disk, String protocol) {
+    return protocol.equals("vhost")
+        ? bed.cli.ok("attach", disk, "--vhost", "--vm", "web")
+        : bed.cli.ok("attach", disk, "--vm", "web");
+  }
+
+  private static void requireServedAndRunning(LibvirtBed bed, String protocol) throws IOException {
+    assertThat(bed.virsh("domstate", "web")).startsWith("running");
+    String source = protocol.equals("vhost") ? "vhost/p/web.sock" : "name='p/web'";
+    assertThat(bed.virsh("dumpxml", "web")).contains(source);
+  }
+
+  /// With the same result as a VM on files. `mixed` has its second disk in a file.
+  @ParameterizedTest
+  @ValueSource(strings = {"nbd", "nbd mixed"})
+  void isSnapshottedWithMemoryAndResumed(String kind) throws IOException {
+    String protocol = kind.split(" ", -1)[0];
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define(
+          "web",
+          "<devices>" + bed.diskXml("web", "vda") + bed.diskXml("logs", "vdb") + "</devices>");
+      try (TypedServer _ = bed.serve("--group", bed.group())) {
+        attach(bed, "web", protocol);
+        if (!kind.endsWith("mixed")) {
+          attach(bed, "logs", protocol);
+        }
+        bed.virsh("start", "web");
+
+        JsonNode taken = bed.cli.ok("vm", "snapshot", "web@m", "--memory", "--json").json();
+        assertThat(taken.get("excluded")).isEmpty();
+        assertThat(taken.get("snapshots")).hasSize(2);
+        requireServedAndRunning(bed, protocol);
+        assertThat(bed.cli.ok("vm", "snapshot", "web@plain").out()).contains("2 disks");
+        requireServedAndRunning(bed, protocol);
+
+        bed.cli.ok("vm", "revert", "web@m", "--resume", "--restore-definition", "--yes");
+        requireServedAndRunning(bed, protocol);
+        assertThat(bed.virsh("domstate", "web", "--reason")).containsAnyOf("restored", "unpaused");
+        assertThat(bed.stored("web").contains(bed.file("logs").toString()))
+            .isEqualTo(kind.endsWith("mixed"));
+
+        bed.cli.ok("vm", "revert", "web@plain", "--restart", "--keep-as", "kept", "--yes");
+        requireServedAndRunning(bed, protocol);
+        assertThat(bed.cli.ok("snapshot", "list", "logs").out()).contains("kept");
+
+        bed.cli.ok("vm", "clone", "web", "test");
+        assertThat(bed.stored("test")).contains("p/test").doesNotContain("p/web");
+        assertThat(bed.stored("test").contains("type='file'")).isEqualTo(kind.endsWith("mixed"));
+        bed.start("test");
+        bed.virsh("destroy test; destroy web");
+      }
+    }
+  }
+}
