@@ -91,11 +91,12 @@ class ServedStateIT {
   void whatCannotBeReachedIsRefusedWithACure() throws IOException {
     try (QemuGuest guest = start()) {
       bed.verbs.vms().add("vm", "qmp:" + guest.monitor(0));
-      requireRefused(new VmSnapshotSpec(false, true), "Omit --memory");
+      requireRefused(new VmSnapshotSpec(false, true), "Resume the VM");
       requireRefused(new VmSnapshotSpec(true, false), "Resume the VM");
       bed.verbs.vms().remove("vm");
       bed.verbs.vms().add("vm", "serve:" + bed.sockets.resolve(ServeLink.SOCKET) + "#p/a");
       requireRefused(new VmSnapshotSpec(true, false), "--qmp SOCKET");
+      requireRefused(new VmSnapshotSpec(false, true), "--qmp SOCKET");
     }
   }
 

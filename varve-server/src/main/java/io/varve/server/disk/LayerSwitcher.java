@@ -2,6 +2,7 @@
 package io.varve.server.disk;
 
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.vm.NewLayer;
 import io.varve.image.chain.Chain;
 import io.varve.image.device.DeviceClient;
@@ -91,7 +92,8 @@ final class LayerSwitcher {
           Chain chain = disk.held().chain();
           if (size < chain.size()
               || table.migration(disk.known()) != null
-              || !disk.connections().stream().allMatch(each -> each.protocol().equals("vhost"))) {
+              || !disk.connections().stream()
+                  .allMatch(each -> each.protocol().equals(VhostSockets.PROTOCOL))) {
             return false;
           }
           try {

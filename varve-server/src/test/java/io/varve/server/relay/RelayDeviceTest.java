@@ -15,10 +15,12 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -29,6 +31,7 @@ class RelayDeviceTest {
       new RelayHello(new UUID(0, 1), new UUID(0, 2), new UUID(0, 3), new UUID(0, 4));
 
   private final List<String> calls = Collections.synchronizedList(new ArrayList<>());
+  private final AtomicInteger transfers = new AtomicInteger();
   private RelayDevice relay;
   private volatile boolean refuseChanges;
 
@@ -60,11 +63,13 @@ class RelayDeviceTest {
 
     @Override
     public void read(long offset, ByteBuffer... targets) {
+      transfers.incrementAndGet();
       targets[0].put(bytes.slice((int) offset, targets[0].remaining()));
     }
 
     @Override
     public void write(long offset, ByteBuffer... sources) {
+      transfers.incrementAndGet();
       bytes.slice((int) offset, sources[0].remaining()).put(sources[0]);
     }
 
@@ -135,6 +140,19 @@ class RelayDeviceTest {
 
     assertThat(relay.size()).isEqualTo(SIZE);
     assertThat(read.flip()).isEqualTo(ByteBuffer.wrap(data));
+  }
+
+  @Test
+  void gathersSmallBuffersIntoOneMessage() throws IOException {
+    ByteBuffer[] pages = new ByteBuffer[64];
+    Arrays.setAll(pages, i -> ByteBuffer.allocate(4096).put(0, (byte) i));
+
+    relay.write(0, pages);
+    ByteBuffer[] read = {ByteBuffer.allocate(4096), ByteBuffer.allocate(4096)};
+    relay.read(62 * 4096, read);
+
+    assertThat(transfers).hasValue(2);
+    assertThat(new byte[] {read[0].get(0), read[1].get(0)}).containsExactly(62, 63);
   }
 
   @Test

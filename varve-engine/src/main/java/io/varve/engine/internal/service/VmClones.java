@@ -28,6 +28,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
@@ -165,7 +166,7 @@ final class VmClones {
       }
       for (ServedDisk disk : vm.served()) {
         if (devices.containsKey(disk.device())) {
-          served.put(disk.device(), disk.isVhost() ? "vhost" : "nbd");
+          served.put(disk.device(), disk.isVhost() ? VhostSockets.PROTOCOL : "nbd");
         } else if (disk.writable()) {
           left.add(disk.device());
         }

@@ -105,8 +105,8 @@ public final class Resize extends StepListOperation<Resize.Resized> {
         ("a client of varve serve has disk '%s' open, and cannot be told a new size over NBD or"
                 + " during a migration")
             .formatted(disk),
-        ("Shut its VM down first. A disk can grow under a running guest after: varve attach %s"
-                + " --vhost --vm VM")
+        ("Shut its VM down first. Or unplug the disk from the running guest: varve detach %s --vm"
+                + " VM --live. Only a vhost-user disk can grow while it is in use.")
             .formatted(disk));
   }
 
