@@ -10,12 +10,17 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /// Writers and operators on all hosts, and a seeded sequence of faults. Each fault is undone before
 /// the next one, and everything must then work again.
@@ -31,8 +36,12 @@ final class Campaign {
     /// A host still reaches the store and writes, but its packets to the others are dropped.
     CUT_FROM_PEERS,
     FROZEN_SERVER,
+    /// A server is killed and restarted, while its writers wait.
+    KILLED_SERVER,
     KILLED_HOST
   }
+
+  private static final List<String> DISKS = List.of("a", "b", "c");
 
   private final Hosts hosts;
   private final Seed seed;
@@ -41,25 +50,35 @@ final class Campaign {
   private final List<Operator> operators = new ArrayList<>();
   private final Map<String, Operator.Image> images = new ConcurrentHashMap<>();
 
-  Campaign(Hosts hosts, Seed seed) {
+  /// Operators hold the read lock during a request, so the write lock pauses them.
+  private final ReadWriteLock operating = new ReentrantReadWriteLock(true);
+
+  private final @Nullable Guest guest;
+
+  /// @param guest a stopped guest that takes part too, or null
+  Campaign(Hosts hosts, Seed seed, @Nullable Guest guest) {
     this.hosts = hosts;
     this.seed = seed;
     this.random = seed.random();
+    this.guest = guest;
   }
 
-  /// Causes every fault once, and repeats that until `duration` has passed.
+  /// Causes every fault once, and continues until `duration` has passed.
   void run(Duration duration) throws IOException {
+    Inspection inspection = new Inspection(hosts, DISKS, images);
+    Deque<Fault> round = shuffledFaults();
+    int faults = 0;
     try {
       start();
-      long start = System.nanoTime();
-      do {
-        List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
-        Collections.shuffle(faults, random);
-        for (Fault fault : faults) {
-          cause(fault, pick(workloads));
-          awaitHealthy();
+      long end = System.nanoTime() + duration.toNanos();
+      for (; faults < Fault.values().length || System.nanoTime() - end < 0; faults++) {
+        if (round.isEmpty()) {
+          checkImages(inspection);
+          round = shuffledFaults();
         }
-      } while (System.nanoTime() - start < duration.toNanos());
+        cause(round.remove(), pick(workloads));
+        awaitHealthy();
+      }
     } finally {
       operators.forEach(Operator::halt);
     }
@@ -67,64 +86,75 @@ final class Campaign {
     for (Workload workload : workloads) {
       workload.stop(workload.writer());
     }
-    new FinalState(hosts, workloads.stream().map(each -> each.disk).toList(), images).verify();
+    if (guest != null) {
+      guest.stop();
+    }
+    inspection.checkAll();
+    System.out.printf("survived %d faults%n", faults);
+  }
+
+  private Deque<Fault> shuffledFaults() {
+    List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
+    Collections.shuffle(faults, random);
+    return new ArrayDeque<>(faults);
+  }
+
+  private void checkImages(Inspection inspection) throws IOException {
+    operating.writeLock().lock();
+    try {
+      inspection.checkImages();
+    } finally {
+      operating.writeLock().unlock();
+    }
+    hosts.timings.print();
   }
 
   private <T> T pick(List<T> choices) {
     return choices.get(random.nextInt(choices.size()));
   }
 
-  private void post(int host, String path, String body) throws IOException {
-    hosts.patiently(() -> hosts.api(host, "POST", path, body)).ok();
-  }
-
   /// Two disks are clones of one template, so that different hosts work in one family.
   private void start() throws IOException {
-    setTakeover(1, "manual");
-    for (String disk : List.of(FinalState.TEMPLATE, "c")) {
-      post(1, "/pools/main/disks", "{'name':'%s','size':'%s'}".formatted(disk, Blocks.DISK_SIZE));
+    for (String disk : List.of(Inspection.TEMPLATE, "c")) {
+      String body = "{'name':'%s','size':'%s'}".formatted(disk, Blocks.DISK_SIZE);
+      hosts.post(1, "/pools/main/disks", body);
     }
-    String snapshots = "/pools/main/disks/" + FinalState.TEMPLATE + "/snapshots";
-    post(2, snapshots, "{'name':'gold'}");
-    post(3, snapshots + "/gold/clones", "{'name':'a'}");
-    post(1, snapshots + "/gold/clones", "{'name':'b'}");
-    List<String> disks = List.of("a", "b", "c");
+    String snapshots = "/pools/main/disks/" + Inspection.TEMPLATE + "/snapshots";
+    hosts.post(2, snapshots, "{'name':'gold'}");
+    hosts.post(3, snapshots + "/gold/clones", "{'name':'a'}");
+    hosts.post(1, snapshots + "/gold/clones", "{'name':'b'}");
     for (int host : Hosts.ALL) {
-      Workload workload = new Workload(hosts, disks.get(host - 1));
+      Workload workload = new Workload(hosts, DISKS.get(host - 1));
       workloads.add(workload);
-      post(host, "/exports", "{'disk':'main/" + workload.disk + "'}");
+      hosts.post(host, "/exports", "{'disk':'main/" + workload.disk + "'}");
       workload.open(host);
       workload.register();
       workload.resume();
     }
-    Hosts.ALL.forEach(
-        host -> operators.add(new Operator(hosts, host, disks, seed.random(host), images)));
-  }
-
-  private void setTakeover(int host, String mode) throws IOException {
-    hosts
-        .patiently(
-            () -> hosts.api(host, "PUT", "/pools/main/settings", "{'takeover':'" + mode + "'}"))
-        .ok();
-    for (int each : Hosts.ALL) {
-      hosts.await(
-          "h" + each + " to report the setting",
-          () ->
-              hosts
-                  .get(host, "/hosts/h" + each + "/takeover")
-                  .at("/pools/0/mode")
-                  .asString("")
-                  .equals(mode));
+    new ForwardingCost(hosts, "c", 3).measure(Integer.getInteger("varve.samples", 0));
+    if (guest != null) {
+      guest.start();
+    }
+    for (int host : Hosts.ALL) {
+      hosts.awaitTakeoverMode(host, "manual");
+      operators.add(
+          new Operator(hosts, host, DISKS, seed.random(host), images, operating.readLock()));
     }
   }
 
   private void awaitHealthy() throws IOException {
+    List<Hosts.Condition> progress = operators.stream().map(Operator::progress).toList();
     hosts.awaitCluster();
     for (Workload workload : workloads) {
       workload.awaitProgress();
     }
-    for (Operator operator : operators) {
-      operator.awaitProgress();
+    for (int host : Hosts.ALL) {
+      hosts.await("an operation through h" + host, progress.get(host - 1));
+    }
+    if (guest != null) {
+      guest.awaitWriting(guest.host());
+      guest.awaitOnlyCopy();
+      guest.snapshot(pick(Hosts.ALL));
     }
   }
 
@@ -136,20 +166,41 @@ final class Campaign {
     hosts.bed.run(other, "sh", "-c", "cat /mnt/pool/main/layers/* >/dev/null");
     workload.awaitProgress();
     switch (fault) {
-      case MIGRATION -> workload.migrate(other, pick(Hosts.ALL));
+      case MIGRATION -> migrate(workload, other);
       case BROKEN_LINK -> breakLink(victim, other);
       case LOST_MAJORITY -> loseMajority(workload, other);
+      case KILLED_SERVER -> killServer(workload, other);
       case DISCONNECTED, CUT_FROM_PEERS, FROZEN_SERVER, KILLED_HOST ->
           failOver(fault, victim, other);
     }
+  }
+
+  private void migrate(Workload workload, int target) throws IOException {
+    workload.migrate(target, pick(Hosts.ALL));
+    if (guest != null) {
+      guest.migrate(pick(Hosts.except(guest.host())), pick(Hosts.ALL));
+    }
+  }
+
+  /// The disk has no lock meanwhile, and still no other host may change it.
+  private void killServer(Workload workload, int other) throws IOException {
+    int owner = workload.writer().host;
+    assertThat(hosts.bed.signal(owner, Hosts.SERVER, "KILL")).isTrue();
+    hosts.await("the server to exit", () -> !hosts.bed.signal(owner, Hosts.SERVER, "0"));
+    String snapshots = "/pools/main/disks/" + workload.disk + "/snapshots";
+    assertThat(hosts.api(other, "POST", snapshots, "{'name':'refused'}").exit()).isNotZero();
+    hosts.startServer(owner);
+    workload.awaitProgress();
+    workload.read();
   }
 
   private void breakLink(int from, int to) throws IOException {
     hosts.bed.block(from, to);
     // The third host still reaches both.
     int third = Hosts.except(from).stream().filter(host -> host != to).findFirst().orElseThrow();
-    operators.get(third - 1).awaitProgress();
-    operators.get(third - 1).awaitProgress();
+    for (int i = 0; i < 2; i++) {
+      hosts.await("an operation through h" + third, operators.get(third - 1).progress());
+    }
     hosts.bed.connect(from);
   }
 
@@ -189,12 +240,11 @@ final class Campaign {
       undo(fault, victim);
       return;
     }
-    takeOver(victim, other, "{}").ok();
+    takeOver(victim, other, "{'restart':true}").ok();
     for (Workload workload : affected) {
       workload.open(other);
     }
-    System.out.printf(
-        "%s: writable again after %.1f s%n", fault, (System.nanoTime() - start) / 1e9);
+    hosts.timings.addSince("until disks are writable elsewhere, " + fault, start);
     for (Workload workload : affected) {
       workload.register();
       workload.resume();
@@ -202,6 +252,9 @@ final class Campaign {
     undo(fault, victim);
     if (ceph && fault != Fault.KILLED_HOST) {
       hosts.bed.remount(victim);
+    }
+    if (guest != null && guest.host() == victim) {
+      guest.requireRestarted(other);
     }
     for (Writer writer : old) {
       hosts.await("h" + victim + " to stop " + writer, writer::hasExited);

@@ -12,8 +12,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A cluster on a real store, from its set-up by the guide through a seeded sequence of faults.
 ///
-/// The faults run with `-Dvarve.iterations=MINUTES`, each at least once, and
-/// `-Dvarve.store=gluster` uses GlusterFS. A failure keeps the history and the servers' logs.
+/// Each fault occurs once. `-Dvarve.iterations=MINUTES` continues for that long, with the guide's
+/// guest taking part. `docs/internals/takeover.md` lists the other options. A failure keeps the
+/// history and the servers' logs.
 class ClusterCampaignIT {
   private static final ThreeHosts.Store STORE =
       ThreeHosts.Store.valueOf(System.getProperty("varve.store", "ceph").toUpperCase(Locale.ROOT));
@@ -28,17 +29,19 @@ class ClusterCampaignIT {
     System.out.println(seed);
     try (Hosts hosts = new Hosts(folder, STORE, duration.plusHours(1))) {
       try {
-        GuideRun guide = new GuideRun(hosts);
+        Guest guest = new Guest(hosts);
+        GuideRun guide = new GuideRun(hosts, guest);
         guide.createCluster();
-        if (!Boolean.getBoolean("varve.faults.only")) {
+        boolean withGuest = !Boolean.getBoolean("varve.faults.only");
+        if (withGuest) {
           guide.runGuest();
         }
-        if (!minutes.isBlank()) {
-          new Campaign(hosts, seed).run(duration);
-        }
+        new Campaign(hosts, seed, withGuest && duration.isPositive() ? guest : null).run(duration);
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError(
             "%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);
+      } finally {
+        hosts.timings.print();
       }
     }
   }

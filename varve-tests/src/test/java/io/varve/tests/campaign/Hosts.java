@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/// The three hosts of the campaign, each with its server. Thread-safe.
+/// The three hosts of the campaign, each with its server. Any thread may send requests.
 final class Hosts implements Closeable {
   static final List<Integer> ALL = List.of(1, 2, 3);
   static final String API_SOCKET = "/run/varve/varve-api.sock";
@@ -36,7 +36,9 @@ final class Hosts implements Closeable {
   final ThreeHosts bed;
   final ThreeHosts.Store store;
   final History history = new History();
+  final Timings timings = new Timings();
   final Path folder;
+  private boolean libvirt;
 
   Hosts(Path folder, ThreeHosts.Store store, Duration lifetime) throws IOException {
     this.folder = folder;
@@ -62,12 +64,7 @@ final class Hosts implements Closeable {
   ///
   /// @param body JSON with single quotes; empty for none
   ToolRun api(int host, String method, String path, String body) throws IOException {
-    List<String> curl = bed.command(host, "curl", "-sS", "--fail-with-body", "-X", method);
-    curl.addAll(List.of("--unix-socket", API_SOCKET, "http://varve/api/v1" + path));
-    if (!body.isEmpty()) {
-      curl.addAll(List.of("-H", "Content-Type: application/json", "-d", body.replace('\'', '"')));
-    }
-    ToolRun run = ToolRun.of(curl, PATIENCE);
+    ToolRun run = ToolRun.of(curl(host, method, path, body), PATIENCE);
     if (!method.equals("GET")) {
       history.note(
           "h%d: %s %s %s: %s"
@@ -79,6 +76,39 @@ final class Hosts implements Closeable {
                   run.exit() == 0 ? "done" : run.out() + run.err().strip()));
     }
     return run;
+  }
+
+  private List<String> curl(int host, String method, String path, String body) {
+    List<String> curl = bed.command(host, "curl", "-sS", "--fail-with-body", "-X", method);
+    curl.addAll(List.of("--unix-socket", API_SOCKET, "http://varve/api/v1" + path));
+    if (!body.isEmpty()) {
+      curl.addAll(List.of("-H", "Content-Type: application/json", "-d", body.replace('\'', '"')));
+    }
+    return curl;
+  }
+
+  /// A `POST` that must succeed in the end. Returns its result.
+  JsonNode post(int host, String path, String body) throws IOException {
+    return JsonMapper.shared().readTree(patiently(() -> api(host, "POST", path, body)).ok().out());
+  }
+
+  /// Returns the seconds that a `POST` takes, without the start of `curl`.
+  double timePost(int host, String path, String body) throws IOException {
+    List<String> curl = curl(host, "POST", path, body);
+    curl.addAll(List.of("-w", "%{stderr}%{time_total}"));
+    return Double.parseDouble(patiently(() -> ToolRun.of(curl, PATIENCE)).ok().err());
+  }
+
+  /// A `GET` that must succeed in the end.
+  JsonNode read(int host, String path) throws IOException {
+    return JsonMapper.shared().readTree(patiently(() -> api(host, "GET", path, "")).ok().out());
+  }
+
+  /// Returns a raw copy of a layer's content, as QEMU reads it. The next call overwrites it.
+  Path convert(int host, String file) throws IOException {
+    Path raw = folder.resolve("converted.raw");
+    bed.run(host, "qemu-img", "convert", "-T", "none", "-f", "qcow2", file, raw.toString()).ok();
+    return raw;
   }
 
   /// The result of a `GET`; a missing node if it failed.
@@ -152,9 +182,28 @@ final class Hosts implements Closeable {
         && !status.path("members").path(host - 1).path("alive").asBoolean();
   }
 
+  /// Waits until a host has told the others the pool's takeover setting.
+  void awaitTakeoverMode(int host, String mode) throws IOException {
+    String plan = "/hosts/h" + host + "/takeover";
+    await(
+        "h" + host + " to report the setting",
+        () -> get(host, plan).at("/pools/0/mode").asString("").equals(mode));
+  }
+
+  /// Starts libvirtd on all hosts, now and after each reboot.
+  void startLibvirt() throws IOException {
+    libvirt = true;
+    for (int host : ALL) {
+      bed.startLibvirt(host);
+    }
+  }
+
   /// Undoes [ThreeHosts#kill].
   void boot(int host) throws IOException {
     bed.boot(host);
+    if (libvirt) {
+      bed.startLibvirt(host);
+    }
     startServer(host);
   }
 

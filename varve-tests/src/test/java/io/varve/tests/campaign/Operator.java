@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -10,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 
@@ -20,6 +23,9 @@ final class Operator {
 
   /// One request in so many is a command, which may run the operation in its own process.
   private static final int COMMANDS = 12;
+
+  /// A fault may fail any request, but never in this way.
+  private static final String INTERNAL_ERROR = "\"code\" *: *\"internal|internal error";
 
   /// A snapshot or clone, which has the content that `disk` had between `start` and `end`.
   record Image(String name, String disk, long start, long end) {
@@ -37,6 +43,7 @@ final class Operator {
   private final List<String> disks;
   private final RandomGenerator random;
   private final Map<String, Image> attempted;
+  private final Lock turn;
   private final List<Image> own = new ArrayList<>();
   private final AtomicLong acknowledged = new AtomicLong();
   private final CompletableFuture<Void> done;
@@ -44,12 +51,15 @@ final class Operator {
   private int names;
 
   /// @param attempted gets every image that may exist
+  /// @param turn held during each request
   Operator(
       Hosts hosts,
       int host,
       List<String> disks,
       RandomGenerator random,
-      Map<String, Image> attempted) {
+      Map<String, Image> attempted,
+      Lock turn) {
+    this.turn = turn;
     this.hosts = hosts;
     this.host = host;
     this.disks = disks;
@@ -62,7 +72,12 @@ final class Operator {
   private void run() {
     try {
       while (!stopping) {
-        step();
+        turn.lock();
+        try {
+          step();
+        } finally {
+          turn.unlock();
+        }
         LockSupport.parkNanos(PAUSE.toNanos());
       }
     } catch (IOException e) {
@@ -120,17 +135,20 @@ final class Operator {
         new History.Change(
             creates, name, start, run.exit() == 0 ? hosts.history.now() : History.NEVER);
     hosts.history.add(change);
+    assertThat(run.out()).as("the reply to %s", command).doesNotContainPattern(INTERNAL_ERROR);
     if (run.exit() == 0) {
       acknowledged.incrementAndGet();
     }
     return change;
   }
 
-  void awaitProgress() throws IOException {
+  /// A condition that holds once another request has succeeded.
+  Hosts.Condition progress() {
     long before = acknowledged.get();
-    hosts.await(
-        "an operation through h" + host, () -> done.isDone() || acknowledged.get() > before);
-    done.getNow(null);
+    return () -> {
+      done.getNow(null);
+      return acknowledged.get() > before;
+    };
   }
 
   /// Sends no further request.

@@ -42,21 +42,26 @@ final class Workload {
         });
   }
 
-  /// Records what the disk contains before later writes can hide a loss, and lets the writer go on.
-  void resume() throws IOException {
+  /// Records what the disk contains before later writes can hide a loss.
+  void read() throws IOException {
     Path raw = hosts.folder.resolve(disk + ".raw");
     long start = hosts.history.now();
     String convert = "qemu-img convert --image-opts %s %s".formatted(Writer.options(disk), raw);
     hosts.patiently(() -> hosts.shell(writer().host, convert)).ok();
     hosts.history.add(
         new History.Read(disk, disk, Blocks.consume(raw), start, hosts.history.now()));
+  }
+
+  /// Reads the disk, and starts the new writer's loop.
+  void resume() throws IOException {
+    read();
     writer().start();
   }
 
   /// What a platform does after it has started a VM.
   void register() throws IOException {
     String body = "{'name':'%s','address':'serve:%s#main/%1$s'}".formatted(disk, Hosts.API_SOCKET);
-    hosts.patiently(() -> hosts.api(writer().host, "POST", "/vms", body)).ok();
+    hosts.post(writer().host, "/vms", body);
   }
 
   /// The hand-over of plain QEMU: both sides are connected while the source still writes.
@@ -65,16 +70,20 @@ final class Workload {
   void migrate(int target, int via) throws IOException {
     String path = "/vms/" + disk + "/migration";
     Writer source = writer();
-    hosts.patiently(() -> hosts.api(via, "POST", path, "{'host':'h" + target + "'}")).ok();
+    hosts.post(via, path, "{'host':'h" + target + "'}");
     awaitProgress();
     hosts.await(source + " to pause", source::halt);
     open(target);
     resume();
     stop(source);
-    hosts.patiently(() -> hosts.api(via, "POST", path + "/finish", "{}")).ok();
+    writer().takeLongestWrite();
+    long pause = hosts.post(via, path + "/finish", "{}").path("pauseMicros").asLong();
     awaitProgress();
+    hosts.timings.add("migration, the pause that the server reports", pause / 1e6);
+    hosts.timings.add("migration, the slowest write", writer().takeLongestWrite());
   }
 
+  /// A writer whose disk was not taken over must never see an error.
   void awaitProgress() throws IOException {
     Writer current = writer();
     long before = current.flushes();
@@ -82,6 +91,7 @@ final class Workload {
         "progress of " + current,
         () -> {
           assertThat(current.hasExited()).as("%s has exited", current).isFalse();
+          assertThat(current.failures()).as("failed writes of %s", current).isZero();
           return current.flushes() > before + 1;
         });
   }

@@ -30,6 +30,8 @@ final class Writer {
   private final BufferedReader replies;
   private final Thread thread = Thread.ofPlatform().daemon().unstarted(this::run);
   private final AtomicLong flushes = new AtomicLong();
+  private final AtomicLong failures = new AtomicLong();
+  private final AtomicLong longestWrite = new AtomicLong();
   private volatile boolean halted;
   private String lastError = "";
 
@@ -63,6 +65,7 @@ final class Writer {
     int block = Blocks.of(number);
     Files.write(source, Blocks.data(number));
     long start = history.now();
+    long nanos = System.nanoTime();
     boolean done = false;
     try {
       done =
@@ -74,7 +77,10 @@ final class Writer {
           new History.Write(
               disk, generation, block, number, flush, start, done ? history.now() : History.NEVER));
     }
-    if (done && flush) {
+    longestWrite.accumulateAndGet(System.nanoTime() - nanos, Math::max);
+    if (!done) {
+      failures.incrementAndGet();
+    } else if (flush) {
       flushes.incrementAndGet();
     }
     return done;
@@ -127,6 +133,16 @@ final class Writer {
   /// The number of acknowledged flushes.
   long flushes() {
     return flushes.get();
+  }
+
+  /// The number of writes that returned an error.
+  long failures() {
+    return failures.get();
+  }
+
+  /// The seconds that the slowest write since the last call took.
+  double takeLongestWrite() {
+    return longestWrite.getAndSet(0) / 1e9;
   }
 
   /// Sends no further write, and stays connected. Returns true once the last one has ended.
