@@ -9,11 +9,21 @@ import java.util.Optional;
 public final class CephMount {
   private CephMount() {}
 
+  /// Works while the file system hangs, so it does not follow symbolic links.
+  public static boolean contains(Path directory) throws IOException {
+    Mount mount = Mount.ofRealPath(directory);
+    return mount != null && isCeph(mount);
+  }
+
+  private static boolean isCeph(Mount mount) {
+    return mount.type().matches("ceph|fuse\\.ceph(-fuse)?");
+  }
+
   /// The target of `ceph tell` for its first metadata server; empty on another file system. Without
   /// the file system's name in the mount options, it works only in a Ceph cluster that has one.
   public static Optional<String> metadataServer(Path directory) throws IOException {
     return Optional.ofNullable(Mount.of(directory))
-        .filter(mount -> mount.type().matches("ceph|fuse\\.ceph(-fuse)?"))
+        .filter(CephMount::isCeph)
         .map(mount -> mount.options().getOrDefault("mds_namespace", ""))
         .map(name -> name.isEmpty() ? "mds.0" : "mds." + name + ":0");
   }

@@ -20,8 +20,12 @@ record Mount(Path point, String type, Map<String, String> options) {
 
   /// The mount that contains a directory; null in a chroot that has no entry for its root.
   static @Nullable Mount of(Path directory) throws IOException {
-    String table = new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8);
-    return find(table, directory.toRealPath());
+    return ofRealPath(directory.toRealPath());
+  }
+
+  /// Does not access the directory's file system, which may hang.
+  static @Nullable Mount ofRealPath(Path directory) throws IOException {
+    return find(new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8), directory);
   }
 
   /// A later mount hides the earlier ones at and below its mount point.

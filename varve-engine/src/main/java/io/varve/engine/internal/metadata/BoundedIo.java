@@ -3,6 +3,7 @@ package io.varve.engine.internal.metadata;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.host.CephMount;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import java.io.IOException;
@@ -21,6 +22,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class BoundedIo {
   private static final long SLICE_MILLIS = 100;
   private static final int SLICES = 30;
+
+  /// On a healthy CephFS, a call that follows another host's change can wait for the metadata
+  /// server to flush its journal, which it does every 5 seconds.
+  private static final int CEPH_SLICES = 120;
 
   private static final ExecutorService THREADS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("varve-pool-io").factory());
@@ -48,7 +53,10 @@ final class BoundedIo {
     boolean interrupted = false;
     try {
       // Counts slices, so that time in which this process is suspended does not count.
-      for (int slice = 0; slice < SLICES; ) {
+      for (int slice = 0; slice < CEPH_SLICES; ) {
+        if (slice == SLICES && !CephMount.contains(site.root())) {
+          break;
+        }
         try {
           return result.get(SLICE_MILLIS, TimeUnit.MILLISECONDS);
         } catch (TimeoutException _) {
