@@ -92,7 +92,7 @@ final class Operator {
       String command = (some.isSnapshot() ? "snapshot" : "disk") + " delete -y main/" + some.name();
       History.Change delete = change(false, some.name(), command, "DELETE", some.path(), "");
       // An earlier attempt that failed may have deleted it.
-      if (delete.end() != History.NEVER || random.nextInt(4) == 0) {
+      if (delete.end() != History.NEVER || isGone(some)) {
         own.remove(some);
       }
     } else if (some != null && some.isSnapshot() && random.nextInt(3) == 0) {
@@ -114,6 +114,10 @@ final class Operator {
               "{'name':'" + name + "'}");
       created(new Image(address, disk, create.start(), create.end()), create);
     }
+  }
+
+  private boolean isGone(Image image) throws IOException {
+    return hosts.api(host, "GET", image.path(), "").out().contains("-not-found");
   }
 
   private void created(Image image, History.Change change) {
