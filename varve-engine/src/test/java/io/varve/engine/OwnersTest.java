@@ -13,10 +13,12 @@ import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.DiskOwner.State;
 import io.varve.engine.shared.Host;
+import io.varve.engine.shared.Migration;
+import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +27,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -73,7 +76,7 @@ class OwnersTest {
   }
 
   @Test
-  void aClaimExcludesOtherHostsUntilItsVmStops() {
+  void aClaimExcludesOtherHostsUntilItIsReleased() {
     List<DiskOwner> claimed = Owners.of(first).claim(List.of(DISK), "web");
 
     assertThat(Owners.of(second).list()).isEqualTo(claimed);
@@ -88,34 +91,36 @@ class OwnersTest {
     }
     snapshot(first, "own");
 
-    Owners.of(first).setState(claimed, State.STOPPED);
+    Owners.of(first).monitor().accept(Assertions::fail);
     snapshot(second, "s");
     assertThat(Owners.of(second).claim(List.of(DISK), "web").getFirst().epoch())
         .isNotEqualTo(claimed.getFirst().epoch());
   }
 
   @Test
-  void aMovingFileIsNotChangedAndItsEpochWorksOnce() {
+  void aMovingFileIsNotChangedAndIsHandedOverOnce() {
+    Migrations migrations = Migrations.of(first);
     Host target = Owners.of(second).self();
-    List<DiskOwner> moving = Owners.of(first).beginMove(List.of(DISK), "web", target);
+    Migration migration =
+        migrations.begin("web", List.of(DISK), target, Migration.Mode.PREPARED, null);
 
-    assertThat(Owners.of(first).beginMove(List.of(DISK), "web", target)).isEqualTo(moving);
     assertThatThrownBy(() -> snapshot(first, "s")).hasMessageContaining("migrating to host 'h2'");
-    Owners.of(first).transfer(moving, target, State.OPEN);
-    assertThatThrownBy(() -> Owners.of(first).setState(moving, State.OPEN))
-        .isInstanceOfSatisfying(
-            BusyException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.CONFLICT));
+    migrations.markArrived(migration);
+    migrations.handOver(migration, Migrations.of(second).self("serve:/s"), Set.of(), () -> {});
+    assertThatThrownBy(() -> migrations.markArrived(migration)).isInstanceOf(BusyException.class);
+    assertThatThrownBy(() -> snapshot(first, "s")).hasMessageContaining("h2");
     snapshot(second, "s");
   }
 
   @Test
-  void aTransferRevokesTheAttachmentOfThePreviousOwner() {
+  void aTakeoverRevokesTheAttachmentOfThePreviousOwner() {
     DiskHost.of(first).open(DISK, CLIENT).close();
     DiskOwner served = Owners.of(second).of(DISK);
     assertThat(served.served()).isTrue();
     assertThat(served.host().name()).isEqualTo("h1");
 
-    Owners.of(second).transfer(List.of(served), Owners.of(second).self(), State.OPEN);
+    Takeovers.of(second).seize(served, () -> {});
+    Owners.of(second).claim(List.of(DISK), null);
 
     assertThat(Attachments.of(first).isAttached(DISK)).isFalse();
     assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");

@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// Reads and changes the owners of disks. Thread-safe; throws [io.varve.engine.VarveException].
 ///
 /// A disk's owner is the host of its owner row, or else the host of its attachment. Each change is
-/// one metadata transaction for each pool. A method that takes [DiskOwner]s compares their epochs
-/// with the current ones, and throws a `BusyException` with `CONFLICT` if one differs.
+/// one metadata transaction for each pool. [Migrations] and [Takeovers] move disks between hosts.
 public interface Owners {
 
   /// @param engine from [Varve#open], or a view
@@ -36,22 +35,6 @@ public interface Owners {
   ///
   /// @throws io.varve.engine.BusyException if another host owns one exclusively
   List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm);
-
-  /// Begins a migration from this host, after the operations in progress on the disks have ended.
-  /// Until it ends, no operation changes a disk that is not served. It may be repeated.
-  ///
-  /// @throws io.varve.engine.BusyException if another host owns a disk, or it is moving elsewhere
-  List<DiskOwner> beginMove(List<DiskAddress> disks, @Nullable String vm, Host target);
-
-  /// Changes the state and keeps the epoch. `OPEN` aborts a move.
-  List<DiskOwner> setState(List<DiskOwner> expected, DiskOwner.State state);
-
-  /// Gives disks to a host, with new epochs. Any host may call it, and it takes no family lock. An
-  /// attachment that the previous owner still has is revoked in the same transaction.
-  List<DiskOwner> transfer(List<DiskOwner> expected, Host to, DiskOwner.State state);
-
-  /// Deletes the owner rows. An attachment stays, and then decides the owner.
-  void release(List<DiskOwner> expected);
 
   /// Lets this engine and all its views reach the other hosts. Without that, it refuses what it
   /// would have to ask them.

@@ -298,7 +298,7 @@ public final class AttachmentStore {
   }
 
   private @Nullable Attachment revokeRow(Resolver.Found disk) {
-    owners.of(disk).filter(DiskOwner::isExclusive).map(List::of).ifPresent(owners::release);
+    owners.of(disk).filter(DiskOwner::isExclusive).ifPresent(owners::release);
     Attachment live = rows.live(disk);
     return live == null
         ? null

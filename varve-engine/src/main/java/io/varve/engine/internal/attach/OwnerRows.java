@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -156,18 +155,16 @@ public final class OwnerRows {
     }
   }
 
-  /// See [Owners#claim] and [Owners#beginMove].
-  ///
-  /// @param target null to claim only
-  public List<DiskOwner> claim(
-      List<Resolver.Found> disks, @Nullable String vm, @Nullable Host target) {
+  /// See [Owners#claim].
+  public List<DiskOwner> claim(List<Resolver.Found> disks, @Nullable String vm) {
     // Not locked in advance, because a server repeats its claims.
     return context.read(tx ->
         disks.stream()
-            .map(disk -> claim(tx, disk.site().row().id(), disk.disk().id(), vm, target))
+            .map(disk -> claim(tx, disk.site().row().id(), disk.disk().id(), vm, null))
             .toList());
   }
 
+  /// @param target of a migration that begins; null to claim only
   DiskOwner claim(CatalogTx tx, UUID pool, UUID disk, @Nullable String vm, @Nullable Host target) {
     DiskOwner now = of(tx, pool, disk).filter(DiskOwner::isExclusive).orElse(null);
     if (now == null) {
@@ -231,41 +228,18 @@ public final class OwnerRows {
     });
   }
 
-  /// See [Owners#setState].
-  public List<DiskOwner> setState(List<DiskOwner> expected, State state) {
-    return replace(
-        expected,
-        (_, now) -> new OwnerRow(now.disk(), now.host(), now.epoch(), state, null, now.vm()));
-  }
-
-  /// See [Owners#transfer].
-  public List<DiskOwner> transfer(List<DiskOwner> expected, Host to, State state) {
-    return replace(
-        expected,
-        (tx, now) -> {
-          Attachment live = attachments.live(tx, now.pool(), now.disk());
-          if (live != null && !live.owner().host().equals(to.id())) {
-            AttachmentRows.in(tx, now.pool()).put(live.revoked());
-          }
-          return new OwnerRow(now.disk(), to, context.newId(), state, null, now.vm());
-        });
-  }
-
-  private List<DiskOwner> replace(
-      List<DiskOwner> expected, BiFunction<CatalogTx, DiskOwner, OwnerRow> change) {
-    return context
-        .rows()
-        .change(tx ->
-            expected.stream()
-                .map(each -> put(tx, each.pool(), change.apply(tx, current(tx, each))))
-                .toList());
-  }
-
-  /// See [Owners#release].
-  public void release(List<DiskOwner> expected) {
-    context.write(tx ->
-        expected.forEach(
-            each -> OwnerRow.ROWS.in(tx, each.pool()).delete(current(tx, each).disk())));
+  /// Deletes the owner row. An attachment stays, and then decides the owner.
+  ///
+  /// @throws BusyException if the epoch has changed
+  void release(DiskOwner expected) {
+    context.write(tx -> {
+      if (of(tx, expected.pool(), expected.disk())
+          .filter(now -> now.epoch().equals(expected.epoch()))
+          .isEmpty()) {
+        throw AttachmentErrors.ownerChanged(expected);
+      }
+      OwnerRow.ROWS.in(tx, expected.pool()).delete(expected.disk());
+    });
   }
 
   /// Deletes the owner rows of a pool.
@@ -276,12 +250,6 @@ public final class OwnerRows {
       requireNoOtherHost(owner);
       OwnerRow.ROWS.in(tx, pool).delete(owner.disk());
     }
-  }
-
-  private DiskOwner current(CatalogTx tx, DiskOwner expected) {
-    return of(tx, expected.pool(), expected.disk())
-        .filter(now -> now.epoch().equals(expected.epoch()))
-        .orElseThrow(() -> AttachmentErrors.ownerChanged(expected));
   }
 
   /// Deletes the owner row of a disk that has moved to a pool which is not shared.

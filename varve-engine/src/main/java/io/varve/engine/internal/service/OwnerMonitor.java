@@ -136,7 +136,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
       return;
     }
     if (owner != null && owner.served()) {
-      rows.claim(List.of(disk), vm, null);
+      rows.claim(List.of(disk), vm);
       return;
     }
     boolean written = isWritten(disk);
@@ -147,7 +147,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     boolean off = status == VmStatus.OFF;
     // Saved memory depends on the disk as much as a running guest does.
     if (status == VmStatus.SAVED || (written && !off && status != VmStatus.UNREACHABLE)) {
-      rows.claim(List.of(disk), vm, null);
+      rows.claim(List.of(disk), vm);
     } else if (owner == null) {
       rows.recordStopped(disk.site().row().id(), disk.disk().id(), vm);
     } else if (open && off) {

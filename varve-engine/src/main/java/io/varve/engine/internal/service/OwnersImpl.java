@@ -102,37 +102,6 @@ final class OwnersImpl implements Owners {
   @Override
   public List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm) {
     return Problems.guard(
-        () -> rows.claim(disks.stream().map(parts.resolver()::disk).toList(), vm, null));
-  }
-
-  @Override
-  public List<DiskOwner> beginMove(List<DiskAddress> disks, @Nullable String vm, Host target) {
-    boolean begun =
-        disks.stream()
-            .map(this::of)
-            .anyMatch(owner -> owner != null && owner.state() == DiskOwner.State.MOVING);
-    // A disk that is moving already refuses to be locked for a change.
-    return begun
-        ? Problems.guard(
-            () -> rows.claim(disks.stream().map(parts.resolver()::disk).toList(), vm, target))
-        : parts.verbs().onDisks(disks, found -> rows.claim(found, vm, target));
-  }
-
-  @Override
-  public List<DiskOwner> setState(List<DiskOwner> expected, DiskOwner.State state) {
-    return Problems.guard(() -> rows.setState(expected, state));
-  }
-
-  @Override
-  public List<DiskOwner> transfer(List<DiskOwner> expected, Host to, DiskOwner.State state) {
-    return Problems.guard(() -> rows.transfer(expected, to, state));
-  }
-
-  @Override
-  public void release(List<DiskOwner> expected) {
-    Problems.guard(() -> {
-      rows.release(expected);
-      return true;
-    });
+        () -> rows.claim(disks.stream().map(parts.resolver()::disk).toList(), vm));
   }
 }

@@ -197,7 +197,7 @@ final class PortableVms {
 
   /// Claimed first, so that no other host changes a disk before QEMU has locked it.
   void start(PortableVm vm) throws IOException {
-    owners.claim(disks(vm), vm.name(), null);
+    owners.claim(disks(vm), vm.name());
     VmLinks.factory(vm.address()).start();
   }
 
