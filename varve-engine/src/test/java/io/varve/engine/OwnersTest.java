@@ -19,6 +19,7 @@ import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -124,6 +125,23 @@ class OwnersTest {
 
     assertThat(Attachments.of(first).isAttached(DISK)).isFalse();
     assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
+  }
+
+  /// A migrating QEMU holds no lock at times, so only its answer shows that it is gone.
+  @Test
+  void theUnlockedDiskOfAnUnreachableVmIsNotChanged() throws IOException {
+    try (FakeVm vm = new FakeVm("silent", first.disks().path(DISK))) {
+      first.vms().add("web", vm.address());
+      Owners.of(first).recordVms();
+      vm.close();
+      vm.alsoAt("silent");
+      vm.hang(true);
+
+      assertThatThrownBy(() -> snapshot(first, "s"))
+          .isInstanceOf(BusyException.class)
+          .hasMessageContaining("may be migrating");
+    }
+    snapshot(first, "s");
   }
 
   @Test

@@ -12,6 +12,7 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -32,8 +33,8 @@ public final class MigrationGuard {
 
   /// Asks only the VMs of this host that open files in shared pools.
   ///
-  /// @throws BusyException if the guest of one of these disks is migrating, has just left, or has
-  ///   arrived paused
+  /// @throws BusyException if the guest of one of these disks is migrating, has just left, has
+  ///   arrived paused, or was running and cannot be asked
   public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
     for (Resolver.Found disk : disks) {
       DiskOwner owner = owners.isShared(disk.site()) ? owners.of(disk).orElse(null) : null;
@@ -47,8 +48,17 @@ public final class MigrationGuard {
       }
       try (Runner guest = runners.connectGuest(vm)) {
         check(guest, disk, owner);
-      } catch (VmException _) {
-        // An operation that needs the VM reports that it is unreachable.
+      } catch (VmGoneException _) {
+        // It is off, so it cannot be migrating.
+      } catch (VmException e) {
+        // The disk of a VM that was off when it was last reached needs no answer.
+        if (owner.isExclusive()) {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "VM '%s' cannot be reached, and may be migrating: %s".formatted(vm, e.getMessage()),
+              e.cure(),
+              e);
+        }
       }
     }
   }
