@@ -2,6 +2,8 @@
 package io.varve.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.shared.StoreContract;
 import io.varve.engine.shared.StoreContract.Step;
@@ -80,6 +82,20 @@ class StoreContractTest {
             }))
         .hasSize(2)
         .allMatch(each -> each.contains("outdated"));
+  }
+
+  @Test
+  void aRenameThatFailsForAnotherReasonProvesNothing() {
+    StoreContract.Partner partner =
+        (id, step) -> {
+          List<String> broken = step(pool, id, step);
+          if (step == Step.CHANGE) {
+            assertThatCode(() -> Files.createFile(pool.resolve(".varve-probe-" + id + "/removed")))
+                .doesNotThrowAnyException();
+          }
+          return broken;
+        };
+    assertThatThrownBy(() -> probe(partner)).hasMessageContaining("Not a directory");
   }
 
   @Test

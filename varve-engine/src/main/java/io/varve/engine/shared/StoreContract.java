@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.shared;
 
+import io.varve.ffi.Errno;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -99,11 +102,11 @@ public final class StoreContract {
       if (!has(folder.resolve("data"), REPLY)) {
         broken.add(STALE + "sizes or contents");
       }
-      if (works(() -> Files.move(folder.resolve("moved"), removed.resolve("moved")) != null)) {
+      if (canRename(folder.resolve("moved"), removed.resolve("moved"))) {
         Files.deleteIfExists(removed.resolve("moved"));
         broken.add("a rename into a directory that another host has removed succeeds");
       }
-      if (!works(() -> open.pread(0, ByteBuffer.allocate(OLD.length())) == OLD.length())) {
+      if (!canRead(open)) {
         broken.add("an open file cannot be read after another host has deleted it");
       }
     }
@@ -164,16 +167,32 @@ public final class StoreContract {
         StandardOpenOption.DSYNC);
   }
 
-  private interface Attempt {
-    boolean run() throws IOException;
+  /// Any other error than that of a missing directory proves nothing, and is thrown.
+  private static boolean canRename(Path from, Path to) throws IOException {
+    try {
+      Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+      return true;
+    } catch (FileSystemException e) {
+      if (isGone(e) && Files.exists(from)) {
+        return false;
+      }
+      throw e;
+    }
   }
 
-  /// The failure of these attempts is the result that the probe looks for.
-  private static boolean works(Attempt attempt) {
+  private static boolean canRead(Fd deleted) throws IOException {
     try {
-      return attempt.run();
-    } catch (IOException _) {
-      return false;
+      return deleted.pread(0, ByteBuffer.allocate(OLD.length())) == OLD.length();
+    } catch (SystemCallException e) {
+      if (e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE) {
+        return false;
+      }
+      throw e;
     }
+  }
+
+  /// The JDK reports `ESTALE` only as text.
+  private static boolean isGone(FileSystemException e) {
+    return e instanceof NoSuchFileException || "Stale file handle".equals(e.getReason());
   }
 }
