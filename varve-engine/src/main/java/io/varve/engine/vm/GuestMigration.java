@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
-import java.nio.file.Path;
-import java.util.List;
-
 /// Observes and controls the live migration of a guest. Failures and threads are as in
 /// [DiskWriter]; use a second connection during [#send].
 
@@ -14,14 +11,9 @@ public interface GuestMigration {
   void cancel() throws VmException;
 
   /// Moves the guest and its definition to another host, and returns when it runs there. After a
-  /// failure the guest may be on either host.
+  /// failure the guest may be on either host. Refuses files that QEMU reads through the page cache.
   default void send(MigrationTransfer transfer) throws VmException {
     throw new VmException("this kind of VM is migrated by the program that started it", "");
-  }
-
-  /// Warnings about a migration of the guest with these files.
-  default List<String> risks(List<Path> files) throws VmException {
-    return List.of();
   }
 
   /// Bytes of memory that an outgoing migration has sent, and that it still has to send.

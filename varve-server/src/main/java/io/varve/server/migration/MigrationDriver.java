@@ -168,11 +168,6 @@ final class MigrationDriver {
             files.put(
                 Objects.requireNonNull(begun.files().get(DiskAddress.parse(disk))),
                 Path.of(there)));
-    List<Path> open = List.copyOf(files.keySet());
-    parts
-        .guests()
-        .call(guest, List.<String>of(), vm -> vm.migration().risks(open))
-        .forEach(context::warn);
     Path daemon = LocalLibvirt.ofGuest(guest).socket(parts.environment());
     try (LibvirtTunnel tunnel =
         LibvirtTunnel.open(

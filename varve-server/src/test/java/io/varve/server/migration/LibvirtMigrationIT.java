@@ -117,6 +117,7 @@ class LibvirtMigrationIT {
       }
       bed.h1.varve().vms().add(vm, "libvirt:" + first.uri() + "#" + vm);
     }
+    aCachedFileIsRefused();
     bed.h1.server().exports().attach("p/served");
     DiskHost.of(bed.h1.varve()).define("served", at("served"), bed.h1.server().socket(), true);
     for (String vm : GUESTS) {
@@ -131,6 +132,17 @@ class LibvirtMigrationIT {
       bed.h1.varve().snapshots().delete(at(vm + "@" + merged));
     }
     bed.h1.varve().jobs().runAll("p");
+  }
+
+  private void aCachedFileIsRefused() throws IOException {
+    first.virsh("start", "--paused", "files").ok();
+    assertThatThrownBy(() -> bed.h1.call(MigrationOperations.MIGRATE, new MigrateVm("files", "h2")))
+        .hasMessageContaining("page cache for vda");
+    requireOn(bed.h1, "files");
+    first.virsh("destroy", "files").ok();
+    String xml = first.virsh("dumpxml", "files").ok().out();
+    String uncached = xml.replaceFirst("type='qcow2'", "$0 cache='none'");
+    first.virsh("define", Files.writeString(root.resolve("files.xml"), uncached).toString()).ok();
   }
 
   /// Takes snapshots on a host until they show the guest writing, and returns the first.
@@ -226,7 +238,8 @@ class LibvirtMigrationIT {
           <features><acpi/></features>
           <devices>
             <disk type='file'>
-              <driver name='qemu' type='qcow2'/><source file='%s'/><target dev='vda'/>
+              <driver name='qemu' type='qcow2' cache='none'/>
+              <source file='%s'/><target dev='vda'/>
             </disk>
             <tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>
           </devices>

@@ -85,15 +85,21 @@ final class DomainMigration implements GuestMigration {
     });
   }
 
-  @Override
-  public List<String> risks(List<Path> files) throws VmException {
-    return brief.call(domain::now).disks().stream()
-        .filter(disk -> disk.isOneOf(files) && disk.isCached())
-        .map(disk ->
-            ("disk %s of '%s' uses the host's page cache, which may be stale on a shared file"
-                    + " system; set cache='none' in its definition")
-                .formatted(disk.device(), domain.name()))
-        .toList();
+  /// The check that `UNSAFE` turns off in libvirt. The target may have stale pages of these files.
+  private void requireUncached(List<Path> files) throws VmException {
+    List<String> cached =
+        brief.call(domain::now).disks().stream()
+            .filter(disk -> disk.isOneOf(files) && disk.isCached())
+            .map(DefinedDisk::device)
+            .toList();
+    if (!cached.isEmpty()) {
+      throw new VmException(
+          "domain '%s' uses the host's page cache for %s, so a migration could corrupt its data"
+              .formatted(domain.name(), String.join(", ", cached)),
+          ("Set cache='none' in the <driver> of each disk with 'virsh edit %s', then shut the"
+                  + " guest down and start it again.")
+              .formatted(domain.name()));
+    }
   }
 
   @Override
@@ -104,6 +110,7 @@ final class DomainMigration implements GuestMigration {
 
   @Override
   public void send(MigrationTransfer transfer) throws VmException {
+    requireUncached(List.copyOf(transfer.files().keySet()));
     unlimited.call(() -> {
       Map<String, String> parameters = new HashMap<>();
       parameters.put(LibvirtMigration.DESTINATION_XML, forTarget(PORTABLE, transfer));
