@@ -196,7 +196,10 @@ final class Takeover {
       }
       defined = true;
       if (vm.firmware()) {
-        context.warn("VM %s: its UEFI variables stay on %s".formatted(name, host.name()));
+        context.warn(
+            ("VM %s gets default UEFI variables, because its own are stored on %s. Its boot entries"
+                    + " and enrolled Secure Boot keys are missing")
+                .formatted(name, host.name()));
       }
       if (start) {
         engine.start(vm);

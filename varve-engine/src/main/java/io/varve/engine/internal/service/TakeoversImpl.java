@@ -4,6 +4,7 @@ package io.varve.engine.internal.service;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.DiskSeizure;
 import io.varve.engine.internal.attach.OwnerRows;
@@ -21,6 +22,8 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.ffi.Fd;
+import io.varve.ffi.PageCache;
 import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -118,13 +121,24 @@ final class TakeoversImpl implements Takeovers {
         .onDisk(
             disk,
             found -> {
-              Path active = found.site().file(Layers.active(context, found.disk()));
+              LayerRow top = Layers.active(context, found.disk());
+              for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
+                dropStalePages(found.site().file(layer));
+              }
+              Path active = found.site().file(top);
               // A platform may have started the VM already.
               if (!ImageUse.of(active).read()) {
                 LayerFiles.repair(active, RepairMode.LEAKS);
               }
               return true;
             });
+  }
+
+  /// The restarted QEMU may read through the page cache, which it would not drop itself.
+  private static void dropStalePages(Path file) throws IOException {
+    try (Fd fd = Fd.open(file, 0)) {
+      PageCache.revalidate(fd, fd.stat());
+    }
   }
 
   @Override
