@@ -239,7 +239,8 @@ final class ClusterGroup {
   static final class Status extends Action {
     @Override
     void run(Session session) {
-      ClusterStatus status = session.call(ClusterOperations.SHOW, new ShowCluster());
+      // As text, the members come first, because reading the owners waits for the pools.
+      ClusterStatus status = session.call(ClusterOperations.SHOW, new ShowCluster(session.json()));
       print(session, status);
       if (status.id() != null && !session.script() && !session.json()) {
         PoolSharingCommands.printOwners(session);

@@ -5,27 +5,39 @@ import io.varve.api.cluster.ClusterMember;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.ClusterStatus;
 import io.varve.api.cluster.MemberRole;
+import io.varve.api.cluster.ShowCluster;
+import io.varve.api.sharing.OwnedDisk;
 import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.sharing.SharingHandlers;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Converts between the view of a cluster and its form in the API.
 public final class ClusterResults {
   private ClusterResults() {}
 
   public static void register(Handlers handlers) {
-    handlers.add(
-        ClusterOperations.SHOW,
-        (_, context) ->
-            context
-                .cluster()
-                .map(cluster -> status(cluster, cluster.view()))
-                .orElse(new ClusterStatus(null, false, null, List.of())));
+    handlers.add(ClusterOperations.SHOW, ClusterResults::show);
+  }
+
+  private static ClusterStatus show(ShowCluster request, OperationContext context) {
+    List<OwnedDisk> owners = request.owners() ? SharingHandlers.owners(context) : null;
+    return context
+        .cluster()
+        .map(cluster -> status(cluster, cluster.view(), owners))
+        .orElse(new ClusterStatus(null, false, null, List.of(), owners));
   }
 
   public static ClusterStatus status(Cluster cluster, ClusterView view) {
+    return status(cluster, view, null);
+  }
+
+  private static ClusterStatus status(
+      Cluster cluster, ClusterView view, @Nullable List<OwnedDisk> owners) {
     List<ClusterMember> members =
         view.members().stream()
             .map(each ->
@@ -42,7 +54,7 @@ public final class ClusterResults {
                     view.voters().contains(each.id()),
                     each.id().equals(cluster.hostId())))
             .toList();
-    return new ClusterStatus(cluster.id(), view.hasQuorum(), view.noQuorum(), members);
+    return new ClusterStatus(cluster.id(), view.hasQuorum(), view.noQuorum(), members, owners);
   }
 
   public static ClusterView view(ClusterStatus status) {

@@ -52,7 +52,7 @@ public final class SharingHandlers {
     handlers.add(SharingOperations.READERS, SharingHandlers::readers);
   }
 
-  private static List<OwnedDisk> owners(OperationContext context) {
+  public static List<OwnedDisk> owners(OperationContext context) {
     OwnerHosts owners = OwnerHosts.of(context);
     return owners.inUse().stream()
         .map(owner -> owner.address().toString())

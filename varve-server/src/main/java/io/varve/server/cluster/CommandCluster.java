@@ -78,7 +78,7 @@ final class CommandCluster implements Cluster {
   public ClusterView view() {
     ClusterView view;
     try {
-      ClusterStatus status = ask(ClusterOperations.SHOW, new ShowCluster());
+      ClusterStatus status = ask(ClusterOperations.SHOW, new ShowCluster(false));
       view =
           status.id() == null
               ? offline(noServer("has not loaded the membership; its log has the reason"))

@@ -162,7 +162,7 @@ class ClusterIT {
   @Order(2)
   void theThirdMemberMakesThreeVoters() {
     assertThat(voters(witness.join(h2, true))).containsExactly("h1", "h2", "h3");
-    ClusterStatus status = h1.command(ClusterOperations.SHOW, new ShowCluster());
+    ClusterStatus status = h1.command(ClusterOperations.SHOW, new ShowCluster(false));
     assertThat(status.quorum()).isTrue();
     assertThat(status.members()).allMatch(ClusterMember::alive);
     assertThat(status.members().stream().map(ClusterMember::role))
@@ -227,7 +227,8 @@ class ClusterIT {
         Operation.get("fly", "/fly", ShowCluster.class)
             .requires(Permission.VIEW, "")
             .returns(ClusterStatus.class);
-    assertThat(refusal(() -> peer(h1, h2, ANN, id).call(newer, new ShowCluster(), Observer.NONE)))
+    assertThat(
+            refusal(() -> peer(h1, h2, ANN, id).call(newer, new ShowCluster(false), Observer.NONE)))
         .isEqualTo("host-outdated");
   }
 
@@ -257,7 +258,7 @@ class ClusterIT {
     assertThat(
             refusal(() ->
                 peer(witness, h2, ANN, "x")
-                    .call(ClusterOperations.SHOW, new ShowCluster(), Observer.NONE)))
+                    .call(ClusterOperations.SHOW, new ShowCluster(false), Observer.NONE)))
         .isEqualTo("witness");
     assertThatThrownBy(() -> witness.cluster().connect(h2.member(), "echo"))
         .hasMessageContaining("a witness cannot");
@@ -293,7 +294,7 @@ class ClusterIT {
     List<ProcessHandle> before = h1.etcd();
     assertThat(before).hasSize(1);
     h1.stop();
-    ClusterStatus offline = h1.command(ClusterOperations.SHOW, new ShowCluster());
+    ClusterStatus offline = h1.command(ClusterOperations.SHOW, new ShowCluster(false));
     assertThat(offline.problem().detail()).contains("server is not running");
     assertThat(offline.members()).hasSize(3);
     h1.start();
@@ -323,7 +324,7 @@ class ClusterIT {
     assertThat(
             refusal(() ->
                 peer(h2, h1, ANN, "x")
-                    .call(ClusterOperations.SHOW, new ShowCluster(), Observer.NONE)))
+                    .call(ClusterOperations.SHOW, new ShowCluster(false), Observer.NONE)))
         .isEqualTo("host-unreachable");
     Member survivor = h2.member();
 
@@ -333,7 +334,8 @@ class ClusterIT {
         "one voter is left", () -> witness.etcd().isEmpty() && h2.cluster().view().hasQuorum());
     Client removed = new PeerDialer(certificate).client(survivor, ANN, "x");
     assertThat(
-            refusal(() -> removed.call(ClusterOperations.SHOW, new ShowCluster(), Observer.NONE)))
+            refusal(
+                () -> removed.call(ClusterOperations.SHOW, new ShowCluster(false), Observer.NONE)))
         .isEqualTo("host-removed");
     try (EtcdGateway gateway = new EtcdGateway(() -> etcd, certificate)) {
       assertThatThrownBy(() -> gateway.revision(Duration.ZERO)).isInstanceOf(IOException.class);
@@ -379,7 +381,7 @@ class ClusterIT {
   @Order(11)
   void theOnlyVoterHandsOverItsVoteAndTheLastMemberEndsTheCluster() throws IOException {
     h1.call(ClusterOperations.LEAVE, new LeaveCluster(false));
-    ClusterStatus rest = h2.call(ClusterOperations.SHOW, new ShowCluster());
+    ClusterStatus rest = h2.call(ClusterOperations.SHOW, new ShowCluster(false));
     assertThat(rest.members()).extracting(ClusterMember::name).containsExactly("h2");
     assertThat(rest.quorum()).isTrue();
 
@@ -387,7 +389,7 @@ class ClusterIT {
     for (Node host : List.of(h1, h2)) {
       assertThat(host.etcd()).isEmpty();
       assertThat(host.home.resolve("cluster")).doesNotExist();
-      assertThat(host.call(ClusterOperations.SHOW, new ShowCluster()).id()).isNull();
+      assertThat(host.call(ClusterOperations.SHOW, new ShowCluster(false)).id()).isNull();
     }
     assertThat(accepts(h2, earlyToken)).isTrue();
   }

@@ -13,6 +13,8 @@ import io.varve.api.audit.AuditOperations;
 import io.varve.api.audit.ReadAudit;
 import io.varve.api.clone.CloneOperations;
 import io.varve.api.clone.FastClone;
+import io.varve.api.cluster.ClusterOperations;
+import io.varve.api.cluster.ShowCluster;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.disk.CreateDisk;
@@ -229,6 +231,9 @@ class SharedPoolsIT {
         .singleElement()
         .asString()
         .contains("host=h2");
+    assertThat(h3.command(ClusterOperations.SHOW, new ShowCluster(true)).owners())
+        .extracting(each -> each.disk() + " " + each.owner().host())
+        .containsExactly("main/a h2");
     assertThat(h3.call(DiskOperations.SHOW, new DiskRequest(null, "a")).owner().host())
         .isEqualTo("h2");
   }
