@@ -99,10 +99,12 @@ class TakeoverIT {
     String image =
         "driver=nbd,export=main/a,reconnect-delay=600,server.type=unix,server.path="
             + h1.server().socket();
-    Process guest = new ProcessBuilder("qemu-io", "--image-opts", image).start();
+    Process guest =
+        new ProcessBuilder("qemu-io", "--image-opts", image).redirectErrorStream(true).start();
     try {
-      ClusterBed.await(
-          "the guest connects", () -> h1.server().exports().list().getFirst().clients() == 1);
+      // QEMU reconnects only after it has completed its first handshake.
+      guest.outputWriter().append("read 0 512\n").flush();
+      assertThat(guest.inputReader().readLine()).contains("read 512/512");
       stopFirst();
 
       fenceWith("echo no route to the BMC; exit 3");
