@@ -126,10 +126,7 @@ final class Campaign {
     for (int host : Hosts.ALL) {
       Workload workload = new Workload(hosts, DISKS.get(host - 1));
       workloads.add(workload);
-      hosts.post(host, "/exports", "{'disk':'main/" + workload.disk + "'}");
-      workload.open(host);
-      workload.register();
-      workload.resume();
+      workload.start(host);
     }
     new ForwardingCost(hosts, "c", 3).measure(Integer.getInteger("varve.samples", 0));
     if (guest != null) {

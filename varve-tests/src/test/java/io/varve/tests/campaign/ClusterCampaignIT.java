@@ -2,11 +2,9 @@
 package io.varve.tests.campaign;
 
 import io.varve.testkit.Seed;
-import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Locale;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -16,9 +14,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// guest taking part. `docs/internals/takeover.md` lists the other options. A failure keeps the
 /// history and the servers' logs.
 class ClusterCampaignIT {
-  private static final ThreeHosts.Store STORE =
-      ThreeHosts.Store.valueOf(System.getProperty("varve.store", "ceph").toUpperCase(Locale.ROOT));
-
   @TempDir Path folder;
 
   @Test
@@ -27,7 +22,7 @@ class ClusterCampaignIT {
     Duration duration = Duration.ofMinutes(minutes.isBlank() ? 0 : Long.parseLong(minutes));
     Seed seed = Seed.forTest(getClass().getName());
     System.out.println(seed);
-    try (Hosts hosts = new Hosts(folder, STORE, duration.plusHours(1))) {
+    try (Hosts hosts = new Hosts(folder, duration.plusHours(1))) {
       try {
         Guest guest = new Guest(hosts);
         GuideRun guide = new GuideRun(hosts, guest);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import tools.jackson.databind.JsonNode;
@@ -34,15 +35,15 @@ final class Hosts implements Closeable {
               + " over");
 
   final ThreeHosts bed;
-  final ThreeHosts.Store store;
+  final ThreeHosts.Store store =
+      ThreeHosts.Store.valueOf(System.getProperty("varve.store", "ceph").toUpperCase(Locale.ROOT));
   final History history = new History();
   final Timings timings = new Timings();
   final Path folder;
   private boolean libvirt;
 
-  Hosts(Path folder, ThreeHosts.Store store, Duration lifetime) throws IOException {
+  Hosts(Path folder, Duration lifetime) throws IOException {
     this.folder = folder;
-    this.store = store;
     this.bed = ThreeHosts.start(Checkout.root(), folder, store, lifetime);
   }
 

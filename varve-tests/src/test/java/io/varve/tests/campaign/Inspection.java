@@ -51,7 +51,7 @@ record Inspection(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
     requireDetection(history);
     hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
     hosts
-        .shell(3, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
+        .shell(1, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
         .ok();
     System.out.printf(
         "checked %d writes, %d operations (%d acknowledged) and %d images%n",
@@ -77,7 +77,7 @@ record Inspection(Hosts hosts, List<String> disks, Map<String, Operator.Image> i
             Kind.LOST_WRITE,
             new History.Read(old.disk(), old.image(), old.blocks(), start, end),
             Kind.LOST_OPERATION,
-            new History.Listing(Set.of(), start, end),
+            new History.Change(true, "never made", 0, 0),
             Kind.TWO_WRITERS,
             new History.Write(replaced.disk(), 1, 0, Long.MAX_VALUE, true, start, end))
         .forEach((kind, forgery) -> {

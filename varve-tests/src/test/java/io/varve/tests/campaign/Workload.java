@@ -26,6 +26,14 @@ final class Workload {
     return Objects.requireNonNull(writer);
   }
 
+  /// Exports the disk on a host, and starts its first writer.
+  void start(int host) throws IOException {
+    hosts.post(host, "/exports", "{'disk':'main/" + disk + "'}");
+    open(host);
+    register();
+    resume();
+  }
+
   /// Starts a new writer on a host, and returns when it has flushed a write. The old one, if any,
   /// is left alone. [#resume] must follow.
   void open(int host) throws IOException {
