@@ -32,6 +32,10 @@ public final class Fd extends FdGuard implements Closeable {
   private static final int F_SETFL = 4;
   private static final long O_NOATIME = 0x40000;
 
+  private static final int RWF_NOWAIT = 8;
+  private static final int AT_EMPTY_PATH = 0x1000;
+  private static final int STATX_DIOALIGN = 0x2000;
+
   private static final int SEEK_DATA = 3;
   private static final int SEEK_HOLE = 4;
 
@@ -163,6 +167,116 @@ public final class Fd extends FdGuard implements Closeable {
       result = Kernel.pwrite(number, address, wanted, position);
     } while (result == EINTR);
     return checked("pwrite", result);
+  }
+
+  /// Reads into the beginning of a vector. Returns the number of bytes, which may be short, and is
+  /// 0 only at the end of the file.
+  public int preadv(long position, IoVector target) throws IOException {
+    if (target.isNative()) {
+      return preadv(position, target, 0);
+    }
+    int[] total = {0};
+    target
+        .slice(0, Math.min(target.length(), CALL_MAX))
+        .forEach((offset, buffer) -> {
+          if (offset == total[0]) {
+            total[0] += pread(position + offset, buffer);
+          }
+        });
+    return total[0];
+  }
+
+  /// Reads as much of a [native][IoVector#isNative] vector as the page cache has (`RWF_NOWAIT`),
+  /// and returns the number of bytes. `EOPNOTSUPP` if the file system cannot tell.
+  public int preadvCached(long position, IoVector target) throws IOException {
+    return preadv(position, target, RWF_NOWAIT);
+  }
+
+  private int preadv(long position, IoVector target, int flags) throws IOException {
+    target.requireWritable();
+    long iovecs = Scratch.get().describe(target);
+    enter();
+    try {
+      long result;
+      do {
+        result = Kernel.preadv(number, iovecs, target.count(), position, flags);
+      } while (result == EINTR);
+      return result == EAGAIN && flags != 0 ? 0 : checked("preadv", result);
+    } finally {
+      leave();
+      Reference.reachabilityFence(target);
+    }
+  }
+
+  /// Writes all of a vector.
+  public void pwritev(long position, IoVector source) throws IOException {
+    for (long done = 0; done < source.length(); ) {
+      long at = position + done;
+      IoVector part = source.slice(done, Math.min(source.length() - done, WRITE_MAX));
+      if (part.count() == 1 || !part.isNative()) {
+        part.forEach((offset, buffer) -> pwrite(at + offset, buffer));
+        done += part.length();
+        continue;
+      }
+      long iovecs = Scratch.get().describe(part);
+      long count = call("pwritev", fd -> Kernel.pwritev(fd, iovecs, part.count(), at));
+      Reference.reachabilityFence(part);
+      if (count == 0) {
+        throw new SystemCallException("pwritev", Errno.EIO.number());
+      }
+      done += count;
+    }
+  }
+
+  /// The alignment that direct I/O needs, in bytes: 0 if the file does not support it, and -1 if
+  /// the kernel does not say (`STATX_DIOALIGN`, since Linux 6.1).
+  public int directAlignment() throws IOException {
+    Scratch scratch = Scratch.get();
+    long path = CPath.putEmpty(scratch);
+    ByteBuffer statx = scratch.struct();
+    call(
+        "statx",
+        fd -> Kernel.statx(fd, path, AT_EMPTY_PATH, STATX_DIOALIGN, scratch.structAddress()));
+    // stx_mask, stx_dio_mem_align and stx_dio_offset_align.
+    return (statx.getInt(0) & STATX_DIOALIGN) == 0
+        ? -1
+        : Math.max(statx.getInt(152), statx.getInt(156));
+  }
+
+  /// Sets `O_DIRECT`. Returns false if the file system refuses it.
+  public boolean enableDirect() throws IOException {
+    setBlocking();
+    long flags = call("fcntl", fd -> Kernel.fcntl(fd, F_GETFL, 0));
+    try {
+      call("fcntl", fd -> Kernel.fcntl(fd, F_SETFL, flags | flag(OpenFlag.DIRECT)));
+      return true;
+    } catch (SystemCallException e) {
+      if (e.errno() == Errno.EINVAL) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /// Clears `O_NONBLOCK`, with which io_uring fails a transfer that has to wait.
+  public void setBlocking() throws IOException {
+    long flags = call("fcntl", fd -> Kernel.fcntl(fd, F_GETFL, 0));
+    call("fcntl", fd -> Kernel.fcntl(fd, F_SETFL, flags & ~flag(OpenFlag.NONBLOCK)));
+  }
+
+  private static int flag(OpenFlag flag) {
+    return flag.bit(Platform.require());
+  }
+
+  /// Returns the descriptor's number, and keeps [#close()] waiting until [#release()].
+  public int retain() throws ClosedChannelException {
+    enter();
+    return number;
+  }
+
+  /// Ends one [#retain()].
+  public void release() {
+    leave();
   }
 
   /// Makes data durable, and of the metadata what is needed to read it back.

@@ -34,6 +34,7 @@ public record FileSystemStat(
   public static final long BTRFS = 0x9123683eL;
   public static final long TMPFS = 0x01021994L;
   public static final long CEPH = 0x00c36400L;
+  public static final long NFS = 0x6969;
   public static final long FUSE = 0x65735546L;
 
   private static final long READ_ONLY = 1;

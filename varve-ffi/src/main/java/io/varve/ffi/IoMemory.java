@@ -10,7 +10,8 @@ import java.nio.ByteBuffer;
 /// piece by piece there. Reading 1 GiB from the page cache so took 0.5 s of processor time, to the
 /// start of a page 0.1 s.
 public final class IoMemory {
-  private static final int PAGE = 4096;
+  /// The alignment of the buffers, in bytes.
+  public static final int PAGE = 4096;
 
   private IoMemory() {}
 

@@ -25,6 +25,8 @@ final class Scratch {
   private final long structAddress = address(struct);
   private ByteBuffer transfer = ByteBuffer.allocateDirect(0);
   private long transferAddress;
+  private ByteBuffer iovecs = transfer;
+  private long iovecsAddress;
 
   static Scratch get() {
     return OF_THREAD.get();
@@ -54,6 +56,18 @@ final class Scratch {
   /// Where the buffer of the last [#transfer(int)] starts.
   long transferAddress() {
     return transferAddress;
+  }
+
+  /// Stores the `struct iovec` array of a vector and returns its address. The next call reuses it.
+  long describe(IoVector vector) {
+    if (iovecs.capacity() < vector.count() * IoVector.IOVEC_BYTES) {
+      iovecs =
+          ByteBuffer.allocateDirect(2 * vector.count() * IoVector.IOVEC_BYTES)
+              .order(ByteOrder.nativeOrder());
+      iovecsAddress = address(iovecs);
+    }
+    vector.describe(iovecs, 0);
+    return iovecsAddress;
   }
 
   /// Where the next byte of a direct buffer lies. The caller keeps the buffer reachable until the

@@ -187,8 +187,7 @@ final class Connection implements Runnable, DeviceClient {
     Gates.Gate gate = server.gates().take(agreed.name());
     try {
       Session guarded = agreed.with(ResizeGuard.around(agreed.export(), gate.size()));
-      Transmission serving =
-          new Transmission(guarded, in, wire, gate, server.workers(), server.options(), memory);
+      Transmission serving = new Transmission(guarded, in, wire, gate, server.options(), memory);
       transmission = serving;
       serving.run();
     } finally {

@@ -40,9 +40,9 @@ final class MemoryBudget {
     return new Account();
   }
 
-  /// The buffers of one connection. Only its thread uses it.
+  /// The buffers of one connection. Thread-safe.
   final class Account implements AutoCloseable {
-    private long own;
+    private final AtomicLong own = new AtomicLong();
 
     /// Allocates a buffer, or returns null if the budget does not allow it.
     ///
@@ -76,14 +76,19 @@ final class MemoryBudget {
       return buffer;
     }
 
+    /// Notes that buffers with this total capacity were dropped.
+    void release(long bytes) {
+      charge(-bytes);
+    }
+
     private long charge(long bytes) {
-      own += bytes;
+      own.addAndGet(bytes);
       return used.addAndGet(bytes);
     }
 
     @Override
     public void close() {
-      charge(-own);
+      charge(-own.get());
     }
   }
 }

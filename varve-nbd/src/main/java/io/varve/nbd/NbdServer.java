@@ -9,9 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -52,7 +49,6 @@ public final class NbdServer implements Closeable {
   private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
   private final AtomicLong numbers = new AtomicLong();
   private final ScheduledThreadPoolExecutor deadlines;
-  private final ExecutorService workers;
 
   /// Shared while a disk is opened for a client. A caller that has had it alone finds every
   /// connection that has a disk open.
@@ -74,9 +70,6 @@ public final class NbdServer implements Closeable {
         new ScheduledThreadPoolExecutor(
             1, Thread.ofPlatform().daemon().name("nbd-deadlines").factory());
     this.deadlines.setRemoveOnCancelPolicy(true);
-    this.workers =
-        Executors.newCachedThreadPool(
-            Thread.ofPlatform().daemon().name("nbd-worker-", 1).factory());
   }
 
   /// Listens at all addresses of the options from now on.
@@ -169,7 +162,6 @@ public final class NbdServer implements Closeable {
     }
     end(_ -> true);
     deadlines.shutdownNow();
-    workers.shutdown();
     if (failure != null) {
       throw failure;
     }
@@ -298,10 +290,6 @@ public final class NbdServer implements Closeable {
 
   Gates gates() {
     return gates;
-  }
-
-  Executor workers() {
-    return workers;
   }
 
   Lock opening() {

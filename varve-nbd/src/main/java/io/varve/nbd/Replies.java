@@ -90,39 +90,17 @@ final class Replies {
   /// Says that a request without data in its reply has succeeded.
   void done(long cookie, long offset) throws IOException {
     room(ReplyHeader.EXTENDED_LENGTH);
-    putDone(out, cookie, offset);
-  }
-
-  /// The same, past what is gathered, and from any thread.
-  void sendDone(long cookie, long offset) throws IOException {
-    ByteBuffer own = ByteBuffer.allocate(ReplyHeader.EXTENDED_LENGTH);
-    putDone(own, cookie, offset);
-    wire.write(own.flip());
-  }
-
-  private void putDone(ByteBuffer dst, long cookie, long offset) {
     if (extended) {
-      ReplyHeader.encodeChunk(dst, true, ReplyHeader.DONE, ReplyHeader.NONE, cookie, offset, 0);
+      ReplyHeader.encodeChunk(out, true, ReplyHeader.DONE, ReplyHeader.NONE, cookie, offset, 0);
     } else {
-      ReplyHeader.encodeSimple(dst, 0, cookie);
+      ReplyHeader.encodeSimple(out, 0, cookie);
     }
   }
 
   void error(long cookie, long offset, int number, String text) throws IOException {
     room(header() + ERROR_BYTES + LONGEST_TEXT);
-    putError(out, cookie, offset, number, text);
-  }
-
-  /// The same, past what is gathered, and from any thread.
-  void sendError(long cookie, long offset, int number, String text) throws IOException {
-    ByteBuffer own = ByteBuffer.allocate(header() + ERROR_BYTES + LONGEST_TEXT);
-    putError(own, cookie, offset, number, text);
-    wire.write(own.flip());
-  }
-
-  private void putError(ByteBuffer dst, long cookie, long offset, int number, String text) {
     if (!structured) {
-      ReplyHeader.encodeSimple(dst, number, cookie);
+      ReplyHeader.encodeSimple(out, number, cookie);
       return;
     }
     String words = text.isEmpty() ? ErrorNumber.reason(number) : text;
@@ -132,8 +110,8 @@ final class Replies {
       length--;
     }
     ReplyHeader.encodeChunk(
-        dst, extended, ReplyHeader.DONE, ReplyHeader.ERROR, cookie, offset, ERROR_BYTES + length);
-    dst.putInt(number).putShort((short) length).put(bytes, 0, length);
+        out, extended, ReplyHeader.DONE, ReplyHeader.ERROR, cookie, offset, ERROR_BYTES + length);
+    out.putInt(number).putShort((short) length).put(bytes, 0, length);
   }
 
   /// Bytes of data that fit into one reply without more memory than a connection keeps.
@@ -199,13 +177,13 @@ final class Replies {
     }
   }
 
-  /// Sends the data of a whole read, past what is gathered, and from any thread.
+  /// Sends the last data of a read from another buffer, ahead of the buffered replies.
   ///
-  /// @param own has [#beforeData()] bytes of room before the data, and ends with them
-  void sendData(ByteBuffer own, long cookie, long offset, int length) throws IOException {
-    own.position(0);
-    putBeforeData(own, cookie, offset, offset, length, true);
-    wire.write(own.position(0));
+  /// @param whole [#beforeData()] bytes of room, followed by the data
+  void sendData(ByteBuffer whole, long cookie, long offset, long at, int length)
+      throws IOException {
+    putBeforeData(whole, cookie, offset, at, length, true);
+    wire.write(whole.position(0));
   }
 
   /// Forgets the room that [#data] made for so many bytes.

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import io.varve.image.device.RequestQueue;
 import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.ErrorNumber;
 import io.varve.nbd.protocol.RequestHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /// Serves the requests of one client, in the thread of its connection.
 ///
 /// It takes what has arrived, serves all of it, and sends the replies at once when it has to wait
 /// for more: three calls of the system for a request that comes alone, and fewer for each of many.
-/// What may take long is done aside, so that requests behind it need not wait: flushes, zeros and
-/// trims of long ranges, and reads while the disk is slow to answer them.
+/// A request that would block goes to [AsyncRequests], so that those behind it need not wait.
 final class Transmission {
   /// Data of a write that comes in parts are cut where clusters begin.
   private static final int PART_ALIGNMENT = 64 << 10;
@@ -22,12 +22,19 @@ final class Transmission {
   /// A client that sends more than this for one request is not served any more.
   private static final long MOST_SKIPPED = 1L << 32;
 
+  /// The buffer in which the reply thread collects short replies.
+  private static final int LATE_REPLY_BYTES = 128 << 10;
+
+  /// Not an error number: the request has to wait for the device.
+  private static final int WOULD_BLOCK = -1;
+
   private final Session session;
   private final Export export;
   private final Input in;
   private final Replies replies;
-  private final Gates.Gate gate;
-  private final Aside aside;
+  private final RequestQueue queue = new RequestQueue();
+  private final ExportIo io;
+  private final AsyncRequests async;
   private final StatusReplies status;
   private final ResizeReplies resizes;
   private final ServerOptions options;
@@ -43,19 +50,19 @@ final class Transmission {
       Input in,
       Wire wire,
       Gates.Gate gate,
-      Executor workers,
       ServerOptions options,
       MemoryBudget.Account memory) {
     this.session = session;
     this.export = session.export();
     this.in = in;
     this.replies = new Replies(wire, session, options.bufferBytes(), memory);
-    this.gate = gate;
+    this.io = new ExportIo(export, gate);
     this.options = options;
     this.blockMask = export.blockSizes().minimum() - 1;
-    this.aside = new Aside(export, replies, workers, options.notices(), memory);
+    Supplier<Replies> late = () -> new Replies(wire, session, LATE_REPLY_BYTES, memory);
+    this.async = new AsyncRequests(queue, io, wire, late, this::errorOf, memory);
     this.status = new StatusReplies(session, replies);
-    this.resizes = new ResizeReplies(export, replies, gate, aside::numberOf);
+    this.resizes = new ResizeReplies(export, replies, gate, this::errorOf);
   }
 
   /// Requests that have been answered.
@@ -67,7 +74,7 @@ final class Transmission {
   void run() throws IOException {
     boolean extended = session.extended();
     int length = RequestHeader.length(extended);
-    try {
+    try (async) {
       while (in.need(length, this::answerAndRest)) {
         if (!header.decode(in.bytes(), extended)) {
           throw new ProtocolException("invalid request magic");
@@ -78,8 +85,6 @@ final class Transmission {
         serve();
         served++;
       }
-    } finally {
-      aside.awaitIdle();
     }
   }
 
@@ -89,6 +94,7 @@ final class Transmission {
   }
 
   private void answer() throws IOException {
+    async.submit();
     replies.send();
     answered = served;
   }
@@ -116,10 +122,50 @@ final class Transmission {
     switch (header.command()) {
       case Command.READ -> read();
       case Command.WRITE -> write();
-      case Command.FLUSH -> aside.flush(header.cookie(), header.offset());
-      case Command.TRIM, Command.WRITE_ZEROES -> aside.run(header, gate);
-      default -> aside.cache(header.cookie(), header.offset(), header.length());
+      case Command.FLUSH -> async.run(header, null, export::flush);
+      case Command.TRIM, Command.WRITE_ZEROES -> async.run(header, null, durable(rangeChange()));
+      default -> cache(header.offset(), header.length());
     }
+  }
+
+  private void cache(long offset, long length) {
+    async.run(header, null, () -> export.cache(offset, length));
+  }
+
+  private RequestQueue.Task rangeChange() {
+    long offset = header.offset();
+    long length = header.length();
+    boolean trim = header.command() == Command.TRIM;
+    boolean punch = !header.has(Command.NO_HOLE);
+    boolean fast = header.has(Command.FAST_ZERO);
+    return () ->
+        io.gated(() -> {
+          if (length > 0 && trim) {
+            export.trim(offset, length);
+          } else if (length > 0 && !export.zero(offset, length, punch, fast)) {
+            throw new NbdErrorException(ErrorNumber.ENOTSUP, "zeroing would be slow");
+          }
+        });
+  }
+
+  /// Adds a flush if the request has the FUA flag.
+  private RequestQueue.Task durable(RequestQueue.Task change) {
+    if (!header.has(Command.FUA)) {
+      return change;
+    }
+    return () -> {
+      change.run();
+      export.flush();
+    };
+  }
+
+  /// The protocol's number for a failure. Unexpected ones are also logged.
+  private int errorOf(Exception failure) {
+    int number = Failures.numberOf(failure);
+    if (number == ErrorNumber.EIO) {
+      options.notices().accept("a request failed: " + failure);
+    }
+    return number;
   }
 
   private void fail(int number) throws IOException {
@@ -166,9 +212,6 @@ final class Transmission {
       replies.noData(header.cookie(), header.offset());
       return;
     }
-    if (aside.wantsRead(left, in.bytes().hasRemaining()) && aside.read(header, gate)) {
-      return;
-    }
     boolean parts = session.structured() && !header.has(Command.DONT_FRAGMENT);
     long at = header.offset();
     while (left > 0) {
@@ -180,7 +223,15 @@ final class Transmission {
         stream(part);
         return;
       }
-      if (!readPart(at, part)) {
+      int error = readPart(at, part, false);
+      if (error == WOULD_BLOCK) {
+        if (readAsync(at, left)) {
+          return;
+        }
+        error = readPart(at, part, true);
+      }
+      if (error != 0) {
+        fail(error);
         return;
       }
       replies.dataDone(header.cookie(), header.offset(), at, part, part == left);
@@ -189,47 +240,57 @@ final class Transmission {
     }
   }
 
-  /// Reads into the reply buffer. Returns false after sending an error.
-  private boolean readPart(long at, int length) throws IOException {
-    int error = read(at, replies.data(length));
-    if (error != 0) {
-      replies.dataFailed(length);
-      fail(error);
+  /// Starts the rest of a read. Returns false if the server has no memory for it.
+  private boolean readAsync(long at, int length) throws IOException {
+    if (at != header.offset()) {
+      // The last chunk of a reply must not overtake the earlier ones.
+      replies.send();
     }
-    return error == 0;
+    RequestBuffers.Buffer buffer = async.buffer(length);
+    if (buffer != null) {
+      async.read(header, at, length, buffer);
+    }
+    return buffer != null;
   }
 
-  /// Returns the error, 0 for none.
-  private int read(long at, ByteBuffer data) {
-    int length = data.remaining();
-    long pass = gate.enter();
-    long start = System.nanoTime();
+  /// Reads into the reply buffer, which is unchanged unless the result is 0.
+  private int readPart(long at, int length, boolean wait) throws IOException {
+    int error = read(at, replies.data(length), wait);
+    if (error != 0) {
+      replies.dataFailed(length);
+    }
+    return error;
+  }
+
+  /// Returns 0, an error number or [#WOULD_BLOCK].
+  private int read(long at, ByteBuffer data, boolean wait) {
     try {
-      export.read(at, data);
-      aside.sawRead(length, System.nanoTime() - start);
-      return 0;
+      if (wait) {
+        io.read(at, data);
+        return 0;
+      }
+      return queue.readInline(io, at, data) ? 0 : WOULD_BLOCK;
     } catch (IOException | RuntimeException e) {
-      return aside.numberOf(e);
-    } finally {
-      gate.leave(pass);
+      return errorOf(e);
     }
   }
 
   /// Sends a read as one reply through a buffer that is too small for it.
   private void stream(int part) throws IOException {
     // No other reply may come between the parts.
-    aside.awaitIdle();
+    async.awaitIdle();
     int total = (int) header.length();
-    if (!readPart(header.offset(), part)) {
+    int error = readPart(header.offset(), part, true);
+    if (error != 0) {
+      fail(error);
       return;
     }
     replies.firstPartDone(header.cookie(), header.offset(), part, total);
-    int error = 0;
     for (int done = part; done < total; done += part) {
       int length = Math.min(part, total - done);
       ByteBuffer data = replies.nextPart(length);
       if (error == 0) {
-        error = read(header.offset() + done, data);
+        error = read(header.offset() + done, data, true);
       }
       if (error != 0 && !session.structured()) {
         // The header has reported success. The specification requires a disconnect.
@@ -264,7 +325,13 @@ final class Transmission {
       ByteBuffer bytes = in.bytes();
       int next = bytes.position() + part;
       if (failed == 0) {
-        failed = writePart(at, bytes, next);
+        failed = writePart(at, bytes.slice(bytes.position(), part), false);
+      }
+      if (failed == WOULD_BLOCK) {
+        if (writeAsync(at, left)) {
+          return;
+        }
+        failed = writePart(at, bytes.slice(bytes.position(), part), true);
       }
       bytes.position(next);
       at += part;
@@ -273,24 +340,40 @@ final class Transmission {
     if (failed != 0) {
       fail(failed);
     } else if (header.has(Command.FUA)) {
-      aside.flush(header.cookie(), header.offset());
+      async.run(header, null, export::flush);
     } else {
       replies.done(header.cookie(), header.offset());
     }
   }
 
-  /// Writes the bytes that end at a place of the buffer. Returns the error, 0 for none.
-  private int writePart(long at, ByteBuffer bytes, int end) {
-    int arrived = bytes.limit();
-    long pass = gate.enter();
+  /// Receives the rest of a write and starts it. Returns false if the server has no memory for it.
+  private boolean writeAsync(long at, int length) throws IOException {
+    RequestBuffers.Buffer buffer = async.buffer(length);
+    if (buffer == null) {
+      return false;
+    }
+    ByteBuffer data = buffer.data(length);
+    while (data.hasRemaining()) {
+      in.require(1, this::answer);
+      ByteBuffer bytes = in.bytes();
+      int count = Math.min(data.remaining(), bytes.remaining());
+      data.put(bytes.slice(bytes.position(), count));
+      bytes.position(bytes.position() + count);
+    }
+    async.run(header, buffer, durable(() -> io.write(at, data.flip())));
+    return true;
+  }
+
+  /// Returns 0, an error number or [#WOULD_BLOCK].
+  private int writePart(long at, ByteBuffer data, boolean wait) {
     try {
-      export.write(at, bytes.limit(end));
-      return 0;
+      if (wait) {
+        io.write(at, data);
+        return 0;
+      }
+      return queue.writeInline(io, at, data) ? 0 : WOULD_BLOCK;
     } catch (IOException | RuntimeException e) {
-      return aside.numberOf(e);
-    } finally {
-      gate.leave(pass);
-      bytes.limit(arrived);
+      return errorOf(e);
     }
   }
 }

@@ -104,18 +104,10 @@ class SlowDiskTest {
     CountDownLatch flushed = new CountDownLatch(1);
     SlowExport disk =
         new SlowExport() {
-          private boolean warm;
-
           @Override
           public void flush() throws IOException {
             try {
-              if (warm) {
-                flushed.await();
-              } else {
-                // The first one tells the server that flushes of this disk take long.
-                TimeUnit.MILLISECONDS.sleep(2);
-                warm = true;
-              }
+              flushed.await();
             } catch (InterruptedException e) {
               throw new IOException(e);
             }
@@ -124,12 +116,10 @@ class SlowDiskTest {
     Path socket = folder.resolve("s");
     try (NbdServer _ = NbdServer.start(ServerOptions.unix(socket), Exports.one("disk", disk));
         RawPeer peer = RawPeer.withDisk(socket, "disk")) {
-      ByteBuffer requests = ByteBuffer.allocate(3 * RequestHeader.LENGTH);
-      RequestHeader.encode(requests, false, Command.FLUSH, 0, 1, 0, 0);
+      ByteBuffer requests = ByteBuffer.allocate(2 * RequestHeader.LENGTH);
       RequestHeader.encode(requests, false, Command.FLUSH, 0, 2, 0, 0);
       RequestHeader.encode(requests, false, Command.READ, 0, 3, 0, PAGE);
       peer.send(requests);
-      assertThat(peer.receive(ReplyHeader.SIMPLE_LENGTH).getLong(8)).isEqualTo(1);
       assertThat(peer.receive(ReplyHeader.SIMPLE_LENGTH + PAGE).getLong(8)).isEqualTo(3);
       flushed.countDown();
       assertThat(peer.receive(ReplyHeader.SIMPLE_LENGTH).getLong(8)).isEqualTo(2);

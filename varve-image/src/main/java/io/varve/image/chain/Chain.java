@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.chain;
 
+import io.varve.ffi.IoVector;
 import io.varve.image.BackingChainException;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
@@ -10,6 +11,7 @@ import io.varve.image.Preallocation;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.WritableLayer;
 import io.varve.image.WritableLayer.ZeroMode;
+import io.varve.image.chain.io.ChainIo;
 import io.varve.image.chain.map.PageSource;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.Closeable;
@@ -52,6 +54,7 @@ public final class Chain implements Closeable {
   private final ChainLayers layers;
   private final LayersBelow disk;
   private final LayersBelow beneath;
+  private final ChainDataPath io;
 
   /// Set under the gate, so that no change begins after.
   private volatile boolean closed;
@@ -60,6 +63,7 @@ public final class Chain implements Closeable {
     this.layers = layers;
     this.disk = new LayersBelow(layers, false);
     this.beneath = new LayersBelow(layers, true);
+    this.io = new ChainDataPath(this, layers, disk);
   }
 
   /// Opens an image with all its bases.
@@ -187,7 +191,53 @@ public final class Chain implements Closeable {
   /// Writes all of `src`; the range must lie inside the disk.
   public void write(GuestOffset at, ByteBuffer src) throws IOException {
     requireInside(at, src.remaining());
-    admitted(() -> active().write(at, src, beneath));
+    change(at.bytes(), src.remaining(), () -> active().write(at, src, beneath));
+  }
+
+  /// Fills the buffers in order with consecutive bytes of the disk. Direct buffers need one system
+  /// call for each contiguous range of a file.
+  public void read(GuestOffset at, ByteBuffer[] targets) throws IOException {
+    IoVector target = IoVector.of(targets);
+    io.read(at.bytes(), target);
+    target.consume();
+  }
+
+  /// Writes the remaining bytes of the buffers consecutively, like [#read(GuestOffset,
+  /// ByteBuffer[])]. After a failure, any part of them may have been written.
+  public void write(GuestOffset at, ByteBuffer[] sources) throws IOException {
+    IoVector source = IoVector.of(sources);
+    change(
+        at.bytes(),
+        source.length(),
+        () -> {
+          requireInside(at, source.length());
+          ChainDataPath.write(active(), at.bytes(), source, beneath);
+        });
+    source.consume();
+  }
+
+  /// True if the active layer bypasses the page cache; see [ChainOptions#withDirectIo].
+  public boolean directIo() {
+    return io.isDirect();
+  }
+
+  /// Internal to this library.
+  @SuppressWarnings("exports")
+  public ChainIo io() {
+    return io;
+  }
+
+  /// True if a change would wait for another layer to be put on top.
+  boolean isSwitching() {
+    return gate.isWriteLocked() || gate.hasQueuedThreads();
+  }
+
+  private void change(long offset, long length, Step step) throws IOException {
+    try {
+      admitted(step);
+    } finally {
+      io.changed(offset, length);
+    }
   }
 
   private interface Step {
@@ -217,7 +267,7 @@ public final class Chain implements Closeable {
     do {
       long from = next;
       long to = Math.min(end, (from / AT_ONCE + 1) * AT_ONCE);
-      admitted(() -> change.on(active(), GuestOffset.of(from), to - from));
+      change(from, to - from, () -> change.on(active(), GuestOffset.of(from), to - from));
       next = to;
     } while (next < end);
   }
@@ -276,7 +326,7 @@ public final class Chain implements Closeable {
 
   /// As [#resize(long)], and sets something aside for the data to come in what the disk grows by.
   public void resize(long newSize, Preallocation ahead) throws IOException {
-    admitted(() -> active().resize(newSize, beneath, ahead));
+    change(0, Long.MAX_VALUE, () -> active().resize(newSize, beneath, ahead));
   }
 
   /// The layer that answers for the beginning of the range, and where it lies.
@@ -433,7 +483,7 @@ public final class Chain implements Closeable {
     throw new ReadOnlyImageException(seen.name() + ": the disk is open read-only");
   }
 
-  private void requireInside(GuestOffset at, long length) throws ClosedChannelException {
+  void requireInside(GuestOffset at, long length) throws ClosedChannelException {
     requireOpen();
     if (length < 0 || at.bytes() > size() || length > size() - at.bytes()) {
       throw new IllegalArgumentException(
@@ -452,6 +502,7 @@ public final class Chain implements Closeable {
     } finally {
       gate.writeLock().unlock();
     }
+    io.changed(0, Long.MAX_VALUE);
     ChainOpener.close(top(), layers.now().frozen().slots(), layers.map().source());
   }
 }

@@ -23,6 +23,7 @@ public final class ChainOptions {
 
   private final OpenGate gate;
   private boolean followBases = true;
+  private boolean directIo;
   private int maxDepth = DEFAULT_DEPTH;
   private LockMode baseLock = LockMode.SHARED_READER;
   private UnaryOperator<Storage> wrap = UnaryOperator.identity();
@@ -43,6 +44,7 @@ public final class ChainOptions {
   private ChainOptions(ChainOptions from) {
     gate = from.gate;
     followBases = from.followBases;
+    directIo = from.directIo;
     maxDepth = from.maxDepth;
     baseLock = from.baseLock;
     wrap = from.wrap;
@@ -147,6 +149,16 @@ public final class ChainOptions {
 
   public ChainOptions withoutBases() {
     return with(next -> next.followBases = false);
+  }
+
+  public boolean directIo() {
+    return directIo;
+  }
+
+  /// Opens all files with `O_DIRECT`, so that they do not fill the host's page cache. A file whose
+  /// file system refuses that uses the page cache; [Chain#directIo()] reports the outcome.
+  public ChainOptions withDirectIo(boolean direct) {
+    return with(next -> next.directIo = direct);
   }
 
   public ChainOptions withMaxDepth(int depth) {

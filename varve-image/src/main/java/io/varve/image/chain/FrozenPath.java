@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.chain;
 
+import io.varve.image.Layer;
 import io.varve.image.chain.map.MapEntry;
 import io.varve.image.chain.map.MapPage;
 import io.varve.image.chain.map.PageBuilder;
@@ -118,10 +119,17 @@ final class FrozenPath {
 
   /// See [LayerSlot#data()], for the slot with this number.
   @Nullable Storage data(int number) throws IOException {
+    Storage file = openData(number);
+    return file != null ? file : slot(asks[number]).data();
+  }
+
+  /// Like [#data], but returns null if the layer is closed.
+  @Nullable Storage openData(int number) {
     AtomicReferenceArray<@Nullable Storage> known = files;
     Storage file = known == null ? null : known.getAcquire(number);
     if (file == null) {
-      file = slot(asks[number]).data();
+      Layer layer = slot(asks[number]).layerIfOpen();
+      file = layer == null ? null : layer.mappedStorage();
       if (known != null) {
         known.setRelease(number, file);
       }

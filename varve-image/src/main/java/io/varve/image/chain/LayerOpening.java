@@ -216,7 +216,8 @@ final class LayerOpening {
   /// @param random it is read here and there
   private Storage wrapped(FileStorage file, boolean random) throws IOException {
     try {
-      if (random) {
+      boolean direct = options.directIo() && file.enableDirectIo();
+      if (random && !direct) {
         file.adviseRandom();
       }
       return options.wrap().apply(file);

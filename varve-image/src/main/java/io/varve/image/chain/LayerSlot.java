@@ -157,10 +157,12 @@ final class LayerSlot implements Closeable {
   ///
   /// @throws ClosedChannelException if it has left the chain, or the chain is closed
   Layer layer() throws IOException {
+    Layer layer = layerIfOpen();
+    return layer != null ? layer : openNow();
+  }
+
+  @Nullable Layer layerIfOpen() {
     Layer layer = open;
-    if (layer == null) {
-      return openNow();
-    }
     if (!used) {
       used = true;
     }

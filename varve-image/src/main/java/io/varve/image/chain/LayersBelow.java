@@ -56,14 +56,14 @@ public final class LayersBelow implements Below {
     return beneath || state.isStill(layers.now());
   }
 
-  private interface Look<T> {
+  interface Look<T> {
     /// Returns null where another state has taken the place of this one.
     @Nullable T at(ChainState state) throws IOException;
   }
 
   /// Looks again where another state has taken the place of the one that was seen, and where a
   /// layer was closed meanwhile: to make room for another, or because it has left the chain.
-  private <T> T look(Look<T> look) throws IOException {
+  <T> T look(Look<T> look) throws IOException {
     int failures = 0;
     try {
       while (true) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.chain;
 
+import io.varve.image.chain.map.MapEntry;
 import io.varve.image.chain.map.MapPage;
 import io.varve.image.chain.map.PageSource;
 import io.varve.image.chain.map.Stretch;
@@ -71,6 +72,16 @@ final class PathMap {
       }
     }
     return Stretch.at(page, unitBits, position, most);
+  }
+
+  /// Like [#at], but returns null if the page has to be loaded, or [#askedLayer] has to be called.
+  @Nullable Stretch cachedAt(FrozenPath path, long position, long most) {
+    MapPage page = cache.get(position >>> (unitBits + MapPage.UNIT_COUNT_BITS));
+    if (page == null || page.epoch() != path.epoch()) {
+      return null;
+    }
+    Stretch stretch = Stretch.at(page, unitBits, position, most);
+    return MapEntry.kind(stretch.entry()) == MapEntry.ASK && page.isCounting(ASKS) ? null : stretch;
   }
 
   private MapPage load(FrozenPath path, long index, int unit) throws IOException {

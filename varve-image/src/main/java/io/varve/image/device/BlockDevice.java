@@ -3,7 +3,6 @@ package io.varve.image.device;
 
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -13,28 +12,12 @@ import org.jspecify.annotations.Nullable;
 /// **Threads.** Any. A read sees every write that returned before it began.
 ///
 /// **Errors.** An `IOException` fails one request; later requests may succeed.
-public interface BlockDevice {
+public interface BlockDevice extends BlockIo {
   /// The size in bytes.
   long size();
 
   /// True if writes fail. Never changes.
   boolean readOnly();
-
-  /// Fills the buffers in order with consecutive bytes of the disk.
-  void read(long offset, ByteBuffer... targets) throws IOException;
-
-  /// Writes the remaining bytes of the buffers consecutively. Not atomic across buffers.
-  void write(long offset, ByteBuffer... sources) throws IOException;
-
-  /// Tries [#read] without waiting for a device, a lock or a limit. Called by [RequestQueue].
-  default Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
-    return Attempt.WOULD_BLOCK;
-  }
-
-  /// Tries [#write] without waiting for a device, a lock or a limit. Called by [RequestQueue].
-  default Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
-    return Attempt.WOULD_BLOCK;
-  }
 
   /// Makes all changes durable that returned before this call, whichever client made them.
   void flush() throws IOException;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.device;
 
+import io.varve.ffi.IoVector;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
@@ -8,22 +9,28 @@ import io.varve.image.ReadOnlyImageException;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
+import io.varve.image.chain.io.ChainIo;
+import io.varve.image.chain.io.ReadAhead;
+import io.varve.image.chain.io.ReadPlan;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.bitmap.BitmapState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// A chain as a block device. The caller owns the chain, which may gain and lose layers meanwhile.
 public final class ChainDevice implements BlockDevice {
   private final Chain chain;
+  private final ChainIo io;
   private final boolean readOnly;
 
   /// @param readOnly refuse changes even if the chain is writable
   public ChainDevice(Chain chain, boolean readOnly) {
     this.chain = chain;
+    this.io = chain.io();
     this.readOnly = readOnly || !chain.writable();
   }
 
@@ -39,33 +46,64 @@ public final class ChainDevice implements BlockDevice {
 
   @Override
   public void read(long offset, ByteBuffer... targets) throws IOException {
-    long at = offset;
-    for (ByteBuffer target : targets) {
-      int length = target.remaining();
-      chain.read(GuestOffset.of(at), target);
-      at += length;
+    IoVector target = IoVector.of(targets);
+    if (attempt(offset, target, AsyncIo.NONE) != Attempt.DONE
+        && io.readAhead().read(offset, target, true) != ReadAhead.Result.HIT) {
+      io.read(offset, target);
     }
+    target.consume();
+  }
+
+  @Override
+  public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
+    IoVector target = IoVector.of(targets);
+    Attempt attempt = attempt(offset, target, async);
+    if (attempt == Attempt.DONE) {
+      target.consume();
+    }
+    return attempt;
+  }
+
+  private Attempt attempt(long offset, IoVector target, AsyncIo async) throws IOException {
+    ReadAhead ahead = io.readAhead();
+    Attempt attempt =
+        switch (ahead.read(offset, target, false)) {
+          case HIT -> Attempt.DONE;
+          case LOADING -> Attempt.WOULD_BLOCK;
+          case MISS -> readFiles(offset, target, async);
+        };
+    ahead.observe(offset, target.length(), attempt == Attempt.DONE);
+    return attempt;
+  }
+
+  private Attempt readFiles(long offset, IoVector target, AsyncIo async) throws IOException {
+    ReadPlan plan = io.cachedPlan(offset, target.length());
+    if (plan == null) {
+      return Attempt.WOULD_BLOCK;
+    }
+    try {
+      int missing = plan.readCached(target);
+      if (missing > 0) {
+        return async.start(plan, target, missing);
+      }
+    } catch (ClosedChannelException _) {
+      return Attempt.WOULD_BLOCK;
+    }
+    return plan.isValid() ? Attempt.DONE : Attempt.WOULD_BLOCK;
   }
 
   @Override
   public void write(long offset, ByteBuffer... sources) throws IOException {
     requireWritable();
-    long at = offset;
-    for (ByteBuffer source : sources) {
-      int length = source.remaining();
-      chain.write(GuestOffset.of(at), source);
-      at += length;
-    }
-  }
-
-  @Override
-  public Attempt tryRead(long offset, ByteBuffer[] targets, AsyncIo async) throws IOException {
-    read(offset, targets);
-    return Attempt.DONE;
+    chain.write(GuestOffset.of(offset), sources);
   }
 
   @Override
   public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+    requireWritable();
+    if (!io.isWriteQuick(offset, IoVector.of(sources).length())) {
+      return Attempt.WOULD_BLOCK;
+    }
     write(offset, sources);
     return Attempt.DONE;
   }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.device;
 
+import io.varve.ffi.IoVector;
+import io.varve.ffi.aio.IoRing;
 import io.varve.ffi.aio.Poller;
+import io.varve.image.threads.IoWorkers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Queue;
@@ -28,9 +31,13 @@ import org.jspecify.annotations.Nullable;
 /// the number in flight.
 ///
 /// **Threads.** One thread starts requests. One thread, which may be the same, calls [#complete],
-/// [#await], [#drain] and [#close]. Any thread calls [#wake].
+/// [#await], [#drain] and [#close]; if it is another, the first calls [#wake] after each batch.
 public final class RequestQueue implements AutoCloseable {
   private static final int MAX_WORKERS = 64;
+  private static final int RING_ENTRIES = 256;
+
+  /// More than a write to the page cache takes, even if it allocates a cluster.
+  private static final long WRITE_STALL_NANOS = 500_000;
 
   /// Called exactly once for each request: before the call that starts it returns, or later by
   /// [#complete]. It must not throw.
@@ -51,49 +58,148 @@ public final class RequestQueue implements AutoCloseable {
   private final IoWorkers workers = new IoWorkers(MAX_WORKERS);
   private final Queue<Finished> finished = new ConcurrentLinkedQueue<>();
   private final AtomicInteger inFlight = new AtomicInteger();
+  private final Queue<RingRead> started = new ConcurrentLinkedQueue<>();
+  private final StallDetector writeStalls = new StallDetector(WRITE_STALL_NANOS);
+  private @Nullable IoRing ring;
+  private volatile boolean ringFailed;
   private volatile @Nullable Poller poller;
   private volatile @Nullable Thread sleeper;
   private volatile boolean woken;
 
-  /// Starts a [BlockDevice#read].
-  public void read(BlockDevice device, long offset, ByteBuffer[] targets, Completion completion) {
+  /// Starts a [BlockIo#read].
+  public void read(BlockIo device, long offset, ByteBuffer[] targets, Completion completion) {
+    AsyncIo async = ringFailed ? AsyncIo.NONE : new AsyncIo(true);
     Attempt attempt;
     try {
-      attempt = device.tryRead(offset, targets, new AsyncIo());
+      attempt = device.tryRead(offset, targets, async);
     } catch (IOException | RuntimeException e) {
       completion.done(e);
       return;
     }
     if (attempt == Attempt.DONE) {
       completion.done(null);
+      return;
+    }
+    Task blocking = () -> device.read(offset, targets);
+    AsyncIo.Read rest = async.read();
+    if (rest == null) {
+      run(blocking, completion);
     } else {
-      run(() -> device.read(offset, targets), completion);
+      inFlight.incrementAndGet();
+      started.add(new RingRead(async, rest, blocking, completion));
     }
   }
 
-  /// Starts a [BlockDevice#write].
-  public void write(BlockDevice device, long offset, ByteBuffer[] sources, Completion completion) {
-    Attempt attempt;
+  /// Starts a [BlockIo#write].
+  public void write(BlockIo device, long offset, ByteBuffer[] sources, Completion completion) {
+    boolean done;
     try {
-      attempt = device.tryWrite(offset, sources, new AsyncIo());
+      done = writeInline(device, offset, sources);
     } catch (IOException | RuntimeException e) {
       completion.done(e);
       return;
     }
-    if (attempt == Attempt.DONE) {
+    if (done) {
       completion.done(null);
     } else {
       run(() -> device.write(offset, sources), completion);
     }
   }
 
+  /// Reads if that needs no waiting. For buffers that the caller cannot give to the queue.
+  public boolean readInline(BlockIo device, long offset, ByteBuffer... targets) throws IOException {
+    return device.tryRead(offset, targets, AsyncIo.NONE) == Attempt.DONE;
+  }
+
+  /// Writes if that needs no waiting. For buffers that the caller cannot give to the queue.
+  public boolean writeInline(BlockIo device, long offset, ByteBuffer... sources)
+      throws IOException {
+    long start = System.nanoTime();
+    if (writeStalls.isBackingOff(start)) {
+      return false;
+    }
+    long length = IoVector.of(sources).length();
+    boolean done = device.tryWrite(offset, sources, AsyncIo.NONE) == Attempt.DONE;
+    writeStalls.record(start, System.nanoTime(), length);
+    return done;
+  }
+
   /// Starts a task on a worker thread: a flush, a discard or a write of zeros.
   public void run(Task task, Completion completion) {
     inFlight.incrementAndGet();
+    onWorker(task, completion);
+  }
+
+  private void onWorker(Task task, Completion completion) {
     workers.execute(() -> {
       finished.add(new Finished(completion, failureOf(task)));
       signal();
     });
+  }
+
+  /// A read whose missing parts go through io_uring. A worker repeats it if one fails, or the plan
+  /// has become invalid.
+  private final class RingRead {
+    private final AsyncIo async;
+    private final AsyncIo.Read read;
+    private final Task blocking;
+    private final Completion completion;
+    private int pending;
+
+    RingRead(AsyncIo async, AsyncIo.Read read, Task blocking, Completion completion) {
+      this.async = async;
+      this.read = read;
+      this.blocking = blocking;
+      this.completion = completion;
+      this.pending = read.transfers();
+    }
+
+    void submit(@Nullable IoRing to) {
+      if (to == null || to.freeSlots() < pending) {
+        onWorker(blocking, completion);
+      } else {
+        read.plan().submit(to, read.target(), this::transferEnded);
+      }
+    }
+
+    private void transferEnded() {
+      if (--pending > 0) {
+        return;
+      }
+      if (read.plan().isComplete() && read.plan().isValid()) {
+        async.succeeded();
+        finished.add(new Finished(completion, null));
+      } else {
+        onWorker(blocking, completion);
+      }
+    }
+  }
+
+  private void submit() {
+    if (started.isEmpty()) {
+      return;
+    }
+    if (ring == null && !ringFailed) {
+      openRing();
+    }
+    for (RingRead each = started.poll(); each != null; each = started.poll()) {
+      each.submit(ring);
+    }
+    if (ring != null) {
+      ring.submit();
+    }
+  }
+
+  private void openRing() {
+    try {
+      if (poller == null) {
+        poller = new Poller();
+      }
+      ring = IoRing.open(RING_ENTRIES);
+    } catch (IOException _) {
+      // The process has no descriptor left. Workers need none.
+    }
+    ringFailed = ring == null;
   }
 
   private static @Nullable Exception failureOf(Task task) {
@@ -115,6 +221,10 @@ public final class RequestQueue implements AutoCloseable {
   /// Submits the started requests to the kernel, and runs the completions of finished ones. Returns
   /// their number. Never waits, and makes no system call if there is nothing to do.
   public int complete() {
+    submit();
+    if (ring != null) {
+      ring.reap();
+    }
     int count = 0;
     for (Finished each = finished.poll(); each != null; each = finished.poll()) {
       try {
@@ -139,10 +249,10 @@ public final class RequestQueue implements AutoCloseable {
     }
     sleeper = Thread.currentThread();
     try {
-      long limit = woken || !finished.isEmpty() ? 0 : timeoutNanos;
+      long limit = woken || !finished.isEmpty() || !started.isEmpty() ? 0 : timeoutNanos;
       Poller polling = poller;
       if (polling != null) {
-        return polling.await(limit, -1, descriptors);
+        return polling.await(limit, ring == null ? -1 : ring.descriptor(), descriptors);
       }
       LockSupport.parkNanos(this, limit < 0 ? Long.MAX_VALUE : limit);
       return 0;
@@ -191,6 +301,10 @@ public final class RequestQueue implements AutoCloseable {
   @Override
   public void close() {
     drain();
+    if (ring != null) {
+      ring.close();
+      ring = null;
+    }
     Poller polling = poller;
     if (polling != null) {
       polling.close();

@@ -79,18 +79,23 @@ final class GuestChanges {
 
   /// Writes the beginning of `src` to a new place, and returns its length.
   private long writeAnew(long at, ByteBuffer src, Below below) throws IOException {
-    // The size and the bitmaps may have changed before the claim.
-    lock.inData(() -> {
-      admit(at, src.remaining());
-      return true;
-    });
-    return placement.place(
+    return writeAnew(
         at,
         src.remaining(),
         room -> room.write(src.slice(src.position(), (int) room.length()), below));
   }
 
-  private void admit(long at, long length) throws IOException {
+  /// Places the beginning of a claimed range, and returns its length.
+  long writeAnew(long at, long length, Placement.Content content) throws IOException {
+    // The size and the bitmaps may have changed before the claim.
+    lock.inData(() -> {
+      admit(at, length);
+      return true;
+    });
+    return placement.place(at, length, content);
+  }
+
+  void admit(long at, long length) throws IOException {
     layer.requireInside(at, length);
     parts.flushOrder().requireIntact();
     parts.flushOrder().redo().requireRecoverable();

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|---|
 /// | [#shared] | [#shared] | looks at the index |
 /// | [#inData] | [#shared] | reads of data, and writes that change no index |
-/// | [#beside] | all but [#alone] | writes that change the index in moments |
+/// | [#beside] | all but [#alone] | vectored writes, and writes that change the index in moments |
 /// | [#settle] | [#beside] | such a moment |
 /// | [#alone] | nothing | every other change |
 ///
@@ -48,6 +48,7 @@ final class LayerLock {
   private Change beforeUnlock = () -> {};
   private volatile boolean unchanged;
   private final AtomicLong indexChanges = new AtomicLong();
+  private final AtomicLong exclusiveSteps = new AtomicLong();
 
   LayerLock() {
     this(null);
@@ -98,6 +99,29 @@ final class LayerLock {
     }
   }
 
+  /// Like [#inData], but returns null instead of waiting.
+  <T> @Nullable T tryInData(Step<@Nullable T> step) throws IOException {
+    int entered = inData.enter();
+    if (entered < 0) {
+      return null;
+    }
+    try {
+      return step.run();
+    } finally {
+      inData.leave(entered);
+    }
+  }
+
+  /// The number of [#alone] steps that have begun.
+  long exclusiveSteps() {
+    return exclusiveSteps.get();
+  }
+
+  /// True if [#beside] would wait.
+  boolean isExclusiveWanted() {
+    return underWay.isWriteLocked() || underWay.hasQueuedThreads();
+  }
+
   <T extends @Nullable Object> T beside(Step<T> step) throws IOException {
     underWay.readLock().lock();
     try {
@@ -132,7 +156,10 @@ final class LayerLock {
   <T extends @Nullable Object> T alone(Step<T> step) throws IOException {
     underWay.writeLock().lock();
     try {
-      return publish(step);
+      return publish(() -> {
+        exclusiveSteps.incrementAndGet();
+        return step.run();
+      });
     } finally {
       underWay.writeLock().unlock();
     }

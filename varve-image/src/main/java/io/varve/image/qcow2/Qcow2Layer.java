@@ -21,6 +21,7 @@ import io.varve.image.qcow2.io.ActiveTree;
 import io.varve.image.qcow2.io.ClusterMap;
 import io.varve.image.qcow2.io.ClusterReader;
 import io.varve.image.qcow2.io.DataArea;
+import io.varve.image.qcow2.io.DataPath;
 import io.varve.image.qcow2.io.Emptier;
 import io.varve.image.qcow2.io.FileEnd;
 import io.varve.image.qcow2.io.ImageParts;
@@ -66,6 +67,7 @@ public final class Qcow2Layer implements WritableLayer {
   private final FileEnd end;
   private final PreallocationGuess guess;
   private final LayerLog log;
+  private final DataPath dataPath;
   private HeaderArea area;
   private volatile long size;
   private boolean closed;
@@ -107,6 +109,7 @@ public final class Qcow2Layer implements WritableLayer {
     this.bitmaps = Qcow2Opener.bitmaps(storage, area, parts, this::changeArea);
     this.flushes = parts == null ? null : new LayerFlushes(lock, parts);
     this.changes = flushes == null ? null : new GuestChanges(this, lock, bitmaps, flushes);
+    this.dataPath = new LayerDataPath(this, log, parts);
   }
 
   /// Opens an image and takes over `storage`: the layer closes it, also when opening fails.
@@ -499,6 +502,12 @@ public final class Qcow2Layer implements WritableLayer {
       parts.finish();
     }
     log.finish();
+  }
+
+  /// Internal to this library.
+  @SuppressWarnings("exports")
+  public DataPath dataPath() {
+    return dataPath;
   }
 
   LayerLock lock() {

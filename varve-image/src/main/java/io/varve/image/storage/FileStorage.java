@@ -7,10 +7,12 @@ import io.varve.ffi.Errno;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.FileStat;
+import io.varve.ffi.IoVector;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.PageCache;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.ImageInUseException;
+import io.varve.image.storage.io.FileIo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
@@ -44,6 +46,7 @@ public final class FileStorage implements Storage {
 
   private final Path path;
   private final Fd fd;
+  private final FileIo io;
   private final boolean readOnly;
   private final FileTarget target;
   private final ImageLocks locks;
@@ -58,6 +61,7 @@ public final class FileStorage implements Storage {
   private FileStorage(Path path, Fd fd, FileAccess access, FileTarget target, ImageLocks locks) {
     this.path = path;
     this.fd = fd;
+    this.io = new FileIo(fd);
     this.readOnly = access == FileAccess.READ_ONLY;
     this.target = target;
     this.locks = locks;
@@ -262,6 +266,24 @@ public final class FileStorage implements Storage {
     }
   }
 
+  /// Bypasses the page cache from now on (`O_DIRECT`). Reads and writes may still have any
+  /// alignment. Call it before other threads use the storage.
+  ///
+  /// @return false, and nothing changes, if the file system does not support it
+  public boolean enableDirectIo() throws IOException {
+    try {
+      return io.enableDirect(target.fixedSize() >= 0 ? target.blockSize() : 0);
+    } catch (SystemCallException e) {
+      throw FileErrors.of(name(), "enable direct I/O", e);
+    }
+  }
+
+  /// Internal to this library.
+  @SuppressWarnings("exports")
+  public FileIo io() {
+    return io;
+  }
+
   Fd fd() {
     return fd;
   }
@@ -280,7 +302,34 @@ public final class FileStorage implements Storage {
   }
 
   @Override
+  public void read(long position, IoVector target) throws IOException {
+    try {
+      Ranges.requireReachable(position, target.length());
+      io.read(position, target);
+    } catch (SystemCallException e) {
+      throw FileErrors.of(name(), "read " + Ranges.text(position, target.length()), e);
+    }
+  }
+
+  @Override
+  public void write(long position, IoVector source) throws IOException {
+    requireRoom("write", position, source.length());
+    try {
+      io.write(position, source);
+      wrote(source.length());
+    } catch (SystemCallException e) {
+      wrote(0);
+      throw FileErrors.of(name(), "write " + Ranges.text(position, source.length()), e);
+    }
+  }
+
+  @Override
   public void read(long position, ByteBuffer dst) throws IOException {
+    if (io.isDirect()) {
+      read(position, IoVector.of(dst));
+      dst.position(dst.limit());
+      return;
+    }
     int length = dst.remaining();
     try {
       Ranges.requireReachable(position, length);
@@ -293,6 +342,11 @@ public final class FileStorage implements Storage {
 
   @Override
   public void write(long position, ByteBuffer src) throws IOException {
+    if (io.isDirect()) {
+      write(position, IoVector.of(src));
+      src.position(src.limit());
+      return;
+    }
     int length = src.remaining();
     requireRoom("write", position, length);
     if (flushless && target.ext4() && length >= LONG_WRITE && position >= LONG_FILE) {
@@ -362,7 +416,7 @@ public final class FileStorage implements Storage {
       return;
     }
     try {
-      fd.ftruncate(size);
+      io.truncate(size);
       wrote(0);
     } catch (SystemCallException e) {
       throw FileErrors.of(name(), "truncate to " + size + " bytes", e);
@@ -441,7 +495,7 @@ public final class FileStorage implements Storage {
   /// False where the store cannot do that to the range.
   private boolean allocate(AllocateMode mode, long position, long length) throws IOException {
     try {
-      fd.fallocate(mode, position, length);
+      io.change(() -> fd.fallocate(mode, position, length));
       wrote(0);
       return true;
     } catch (SystemCallException e) {

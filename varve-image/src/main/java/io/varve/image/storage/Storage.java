@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
+import io.varve.ffi.IoVector;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,6 +37,16 @@ public interface Storage extends Closeable {
 
   /// Writes all of `src` at `position`, growing the storage where it ends earlier.
   void write(long position, ByteBuffer src) throws IOException;
+
+  /// Like [#read(long, ByteBuffer)], for several buffers. A file needs one system call for them.
+  default void read(long position, IoVector target) throws IOException {
+    target.forEach((offset, buffer) -> read(position + offset, buffer));
+  }
+
+  /// Like [#write(long, ByteBuffer)], for several buffers. A file needs one system call for them.
+  default void write(long position, IoVector source) throws IOException {
+    source.forEach((offset, buffer) -> write(position + offset, buffer));
+  }
 
   /// Makes everything durable that returned before this call (fdatasync).
   void flush() throws IOException;

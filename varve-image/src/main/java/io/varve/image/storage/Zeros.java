@@ -2,6 +2,7 @@
 package io.varve.image.storage;
 
 import io.varve.ffi.IoMemory;
+import io.varve.ffi.IoVector;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -34,6 +35,13 @@ public final class Zeros {
   public static void fill(ByteBuffer dst) {
     while (dst.hasRemaining()) {
       dst.put(piece(dst.remaining()));
+    }
+  }
+
+  /// Fills a vector.
+  public static void fill(IoVector target) {
+    for (int i = 0; i < target.count(); i++) {
+      fill(target.buffer(i));
     }
   }
 

@@ -26,6 +26,10 @@ public final class DeviceExport implements Export {
     this.onClose = onClose;
   }
 
+  public BlockDevice device() {
+    return device;
+  }
+
   @Override
   public long size() {
     return device.size();

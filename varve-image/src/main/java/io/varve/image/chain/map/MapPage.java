@@ -185,6 +185,11 @@ public final class MapPage {
     return asks < most && ++asks >= most;
   }
 
+  /// True until [#countAsk] has reached `most`.
+  public boolean isCounting(int most) {
+    return asks < most;
+  }
+
   /// From now on [#countAsk] returns false.
   public void stopCounting() {
     asks = Integer.MAX_VALUE;

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 
 /// Clusters that lost a reference in this epoch. They keep their count and their content until the
 /// loss is durable, because until then a crash brings the reference back; then they are counted
@@ -31,6 +32,7 @@ public class DroppedClusters {
   private final Set<Loss> punched;
 
   private List<Run> runs = new ArrayList<>();
+  private final AtomicLong drops = new AtomicLong();
   private long waiting;
   private int releases;
   private long watched = -1;
@@ -63,8 +65,14 @@ public class DroppedClusters {
 
   /// One reference to each of these clusters is gone.
   public void drop(long first, long clusters, Loss why) {
+    drops.incrementAndGet();
     waiting += clusters;
     add(runs, new Run(first, first + clusters, punched.contains(why)));
+  }
+
+  /// How often clusters have lost a reference. Needs no lock.
+  public long drops() {
+    return drops.get();
   }
 
   /// Takes back clusters that nothing refers to, in memory or on disk.

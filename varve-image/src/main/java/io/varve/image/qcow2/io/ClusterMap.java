@@ -191,6 +191,19 @@ public final class ClusterMap {
     return geometry.l2Index(guestOffset) & (perSlice - 1);
   }
 
+  /// True if the L2 entries of a range are in memory.
+  public boolean isCached(long at, long length) throws IOException {
+    long span = (long) (cache.blockSize() / geometry.l2EntrySize()) << geometry.clusterBits();
+    for (long position = at; position < at + length; position = (position & -span) + span) {
+      long table = l2TableOrDamaged(position);
+      long entry = table + (long) geometry.l2Index(position) * geometry.l2EntrySize();
+      if (table != 0 && (table < 0 || !cache.contains(entry))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /// The uniform stretch at `at`, at most `maxLength` bytes.
   public LayerExtent extent(long at, long maxLength) throws IOException {
     return continued(piece(at, at + maxLength), at + maxLength, true);

@@ -6,6 +6,7 @@ import io.varve.image.qcow2.alloc.ClusterRun;
 import io.varve.image.qcow2.format.Geometry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /// Writes guest data: in place where the cluster belongs to the active tree alone, else to a new
 /// host cluster with the untouched rest copied (redirect or copy on write).
@@ -32,16 +33,30 @@ public class ClusterWriter {
   /// Writes the beginning of `src` if that changes no index, and returns its length, else 0. Enough
   /// under the layer's shared lock, for whole units ([DataArea#inPlaceUnit()]).
   public int writeInPlace(long at, ByteBuffer src) throws IOException {
+    HostRange range = inPlace(at, src.remaining());
+    if (range == null) {
+      return 0;
+    }
+    writeData(range.host(), at, take(src, (int) range.length()));
+    return (int) range.length();
+  }
+
+  /// A range of the data area.
+  public record HostRange(long host, long length) {}
+
+  /// Where the beginning of a guest range can be overwritten without a change of the index; null if
+  /// it cannot. Needs the layer's shared lock.
+  public @Nullable HostRange inPlace(long at, long maxLength) throws IOException {
     long host = -1;
-    int length = 0;
-    while (length < src.remaining()) {
+    long length = 0;
+    while (length < maxLength) {
       long position = at + length;
       if (!map.ownsTable(position)) {
         break;
       }
       ClusterState state = map.stateToWrite(position);
-      int piece =
-          Math.min(src.remaining() - length, geometry.clusterSize() - geometry.inCluster(position));
+      long piece =
+          Math.min(maxLength - length, geometry.clusterSize() - geometry.inCluster(position));
       int touched = geometry.touched(position, piece);
       if (!state.writableInPlace() || (state.allocated() & touched) != touched) {
         break;
@@ -54,10 +69,7 @@ public class ClusterWriter {
       host = length == 0 ? here : host;
       length += piece;
     }
-    if (length > 0) {
-      writeData(host, at, take(src, length));
-    }
-    return length;
+    return length == 0 ? null : new HostRange(host, length);
   }
 
   /// Writes all of `src`. Needs the layer's exclusive lock.

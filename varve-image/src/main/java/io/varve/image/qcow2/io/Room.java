@@ -106,7 +106,13 @@ public final class Room {
     }
   }
 
-  private long host() {
+  /// True if nothing has to be written before or behind the data.
+  public boolean isFilledByData() {
+    return head == 0 && tail == 0;
+  }
+
+  /// The host offset of the data.
+  public long host() {
     return geometry.hostOffset(run.first()) + geometry.inCluster(at);
   }
 
@@ -132,7 +138,7 @@ public final class Room {
   public void write(ByteBuffer src, Below below) throws IOException {
     long host = host();
     long end = at + length;
-    if (head == 0 && tail == 0) {
+    if (isFilledByData()) {
       writer.writeData(host, at, src);
     } else if (!data.encrypted()
         && isZero(first, at - head, head, below)

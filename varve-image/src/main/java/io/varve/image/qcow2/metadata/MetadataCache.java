@@ -96,6 +96,11 @@ public class MetadataCache {
     return get(hostOffset, false);
   }
 
+  /// True if [#get] needs no read for this host offset.
+  public boolean contains(long hostOffset) {
+    return blocks.containsKey(key(hostOffset));
+  }
+
   /// The file, for callers that read and write whole L2 tables past this cache.
   public Storage tables() {
     return storage;

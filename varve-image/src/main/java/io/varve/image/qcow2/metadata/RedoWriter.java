@@ -123,6 +123,11 @@ public final class RedoWriter {
     return log != null && log.isFilledTo(4);
   }
 
+  /// True if an index change can be made without a flush.
+  public boolean hasRoom() {
+    return !enabled || (log != null && !isNearlyFull());
+  }
+
   /// True if writers that change the index should wait for a flush.
   public boolean isNearlyFull() {
     return log != null && log.isFilledTo(7);

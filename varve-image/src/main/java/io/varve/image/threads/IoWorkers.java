@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.image.device;
+package io.varve.image.threads;
 
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Runs blocking tasks on the process's I/O threads, a limited number at a time and the rest in
 /// order of arrival. Threads start on demand and end when they are idle. Thread-safe.
-final class IoWorkers {
+public final class IoWorkers {
   private static final Executor THREADS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("varve-io-", 0).factory());
 
@@ -17,12 +17,17 @@ final class IoWorkers {
   private final Queue<Runnable> backlog = new ArrayDeque<>();
   private int running;
 
-  IoWorkers(int limit) {
+  public IoWorkers(int limit) {
     this.limit = limit;
   }
 
+  /// True if a task would have to wait for its turn.
+  public synchronized boolean isBusy() {
+    return running == limit;
+  }
+
   /// @param task must not throw
-  void execute(Runnable task) {
+  public void execute(Runnable task) {
     synchronized (this) {
       if (running == limit) {
         backlog.add(task);

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.image.chain.io;
+
+import io.varve.ffi.IoVector;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/// What a block device and read-ahead need of a chain. Thread-safe.
+public interface ChainIo {
+  long size();
+
+  boolean isDirect();
+
+  /// Looks a range up, and may wait for metadata.
+  ReadPlan plan(long offset, long length) throws IOException;
+
+  /// Like [#plan], but returns null instead of waiting.
+  @Nullable ReadPlan cachedPlan(long offset, long length) throws IOException;
+
+  /// Reads a range, past read-ahead.
+  void read(long offset, IoVector target) throws IOException;
+
+  /// True if a write is expected to end in the page cache without waiting.
+  boolean isWriteQuick(long offset, long length) throws IOException;
+
+  ReadAhead readAhead();
+}
