@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server;
 
+import static io.varve.server.ServerBed.at;
+import static io.varve.testkit.vhost.BlockDriver.filled;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.varve.engine.BusyException;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.AttachmentState;
 import io.varve.engine.serve.ClientProcess;
@@ -16,10 +22,6 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static io.varve.server.ServerBed.at;
-import static io.varve.testkit.vhost.BlockDriver.filled;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 /// The place of vhost-user in the server: sockets, attachments, restarts and detaching.
 class VhostServerIT {
@@ -34,8 +36,10 @@ class VhostServerIT {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", 1 << 20)) {
       Path socket = bed.server.exports().attach("a").vhostSocket();
       assertThat(socket).isEqualTo(bed.sockets.resolve("vhost/p/a.sock"));
-      assertThat(VhostSockets.parse(socket)).isEqualTo(new VhostSockets.Served(bed.server.socket(), at("p/a")));
-      assertThat(Files.getPosixFilePermissions(socket)).isEqualTo(Files.getPosixFilePermissions(bed.server.socket()));
+      assertThat(VhostSockets.parse(socket))
+          .isEqualTo(new VhostSockets.Served(bed.server.socket(), at("p/a")));
+      assertThat(Files.getPosixFilePermissions(socket))
+          .isEqualTo(Files.getPosixFilePermissions(bed.server.socket()));
 
       try (VhostFrontEnd vm = VhostFrontEnd.start(socket)) {
         vm.disk().write(8, filled(5, 512)).data();
@@ -43,11 +47,13 @@ class VhostServerIT {
         assertThat(row.protocol()).isEqualTo(VhostSockets.PROTOCOL);
         assertThat(row.clients()).containsExactly(ClientProcess.of(ProcessHandle.current().pid()));
         assertThat(bed.server.exports().list().getFirst().clients()).isOne();
-        assertThatThrownBy(() -> bed.server.exports().detach("a", false)).isInstanceOf(BusyException.class);
+        assertThatThrownBy(() -> bed.server.exports().detach("a", false))
+            .isInstanceOf(BusyException.class);
 
-        bed.verbs.snapshots().create(SnapshotSpec.of(at("p/a@s")));
+        bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
         vm.disk().write(8, filled(6, 512)).data();
-        try (VhostFrontEnd reader = VhostFrontEnd.start(bed.server.exports().attach("a@s").vhostSocket())) {
+        try (VhostFrontEnd reader =
+            VhostFrontEnd.start(bed.server.exports().attach("a@s").vhostSocket())) {
           assertThat(reader.isReadOnly()).isTrue();
           assertThat(reader.disk().read(8, 512).data()).isEqualTo(filled(5, 512));
         }
@@ -110,9 +116,12 @@ class VhostServerIT {
   @Test
   void aNameThatIsTooLongForASocketIsStillServedOverNbd() throws IOException {
     String name = "d".repeat(63);
-    try (ServerBed bed = new ServerBed(Files.createDirectory(folder.resolve("f".repeat(20)))).withDisk(name, 1 << 20)) {
+    try (ServerBed bed =
+        new ServerBed(Files.createDirectory(folder.resolve("f".repeat(20))))
+            .withDisk(name, 1 << 20)) {
       assertThat(bed.server.exports().attach(name).vhostSocket()).isNull();
-      assertThatThrownBy(() -> socket(bed, "p/" + name)).hasMessageContaining("longer than 107 bytes");
+      assertThatThrownBy(() -> socket(bed, "p/" + name))
+          .hasMessageContaining("longer than 107 bytes");
       bed.connect(name).close();
     }
   }

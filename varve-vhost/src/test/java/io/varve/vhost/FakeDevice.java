@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
-import io.varve.api.data.Extent;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.image.device.AsyncIo;
 import io.varve.image.device.Attempt;
 import io.varve.image.device.BlockDevice;
@@ -15,7 +16,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// A disk in memory whose requests can be held and made to fail. Sector `n` starts out filled with
 /// the byte `n`.
@@ -143,7 +143,8 @@ final class FakeDevice implements BlockDevice {
   }
 
   @Override
-  public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast) throws IOException {
+  public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast)
+      throws IOException {
     enter(mayUnmap ? "unmap" : "zero", offset, length);
     return true;
   }

@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.BlockDriver.OK;
+import static io.varve.testkit.vhost.BlockDriver.READ;
+import static io.varve.testkit.vhost.BlockDriver.header;
+import static io.varve.testkit.vhost.FrontEndSocket.longs;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.Descriptor;
 import io.varve.ffi.ipc.EventFd;
 import io.varve.ffi.ipc.MemoryFile;
 import io.varve.ffi.ipc.UnixSocket;
+import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.BlockDriver.Buffer;
 import io.varve.testkit.vhost.BlockDriver.Request;
-import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.DriverRing;
 import io.varve.testkit.vhost.FrontEndSocket;
 import io.varve.testkit.vhost.GuestRam;
@@ -24,21 +30,31 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import static io.varve.testkit.vhost.BlockDriver.READ;
-import static io.varve.testkit.vhost.BlockDriver.OK;
-import static io.varve.testkit.vhost.BlockDriver.header;
-import static io.varve.testkit.vhost.FrontEndSocket.longs;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// After each test, the base class checks that another disk still works and nothing has leaked.
 class HostileFrontEndTest extends VhostTestBase {
   enum Malformed {
-    LOOP("has a loop", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, 0, DriverRing.NEXT, 0)),
-    NEXT_OUTSIDE("leaves its table", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, 1, DriverRing.NEXT, DriverRing.SIZE)),
-    NESTED_INDIRECT("contains another", ring -> ring.describe(ring.tableAddress, 0, ring.tableAddress, 16, DriverRing.INDIRECT, 0)),
-    INDIRECT_OUTSIDE("invalid indirect table", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, -16, DriverRing.INDIRECT, 0)),
-    NO_STATUS("no status byte", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, 16, 0, 0)),
-    STATUS_OUTSIDE("no status byte", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE + GuestRam.SIZE, 1, DriverRing.WRITE, 0)),
+    LOOP(
+        "has a loop",
+        ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, 0, DriverRing.NEXT, 0)),
+    NEXT_OUTSIDE(
+        "leaves its table",
+        ring ->
+            ring.describe(
+                ring.tableAddress, 0, GuestRam.BASE, 1, DriverRing.NEXT, DriverRing.SIZE)),
+    NESTED_INDIRECT(
+        "contains another",
+        ring -> ring.describe(ring.tableAddress, 0, ring.tableAddress, 16, DriverRing.INDIRECT, 0)),
+    INDIRECT_OUTSIDE(
+        "invalid indirect table",
+        ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, -16, DriverRing.INDIRECT, 0)),
+    NO_STATUS(
+        "no status byte", ring -> ring.describe(ring.tableAddress, 0, GuestRam.BASE, 16, 0, 0)),
+    STATUS_OUTSIDE(
+        "no status byte",
+        ring ->
+            ring.describe(
+                ring.tableAddress, 0, GuestRam.BASE + GuestRam.SIZE, 1, DriverRing.WRITE, 0)),
     HEAD_OUTSIDE("outside the ring", ring -> ring.offer(DriverRing.SIZE)),
     TOO_MANY("are available", ring -> ring.offer(new int[DriverRing.SIZE + 1]));
 
@@ -124,7 +140,8 @@ class HostileFrontEndTest extends VhostTestBase {
   void memoryThatIsTruncatedBeneathARequestEndsOnlyItsConnection(int part) throws IOException {
     try (VhostFrontEnd vm = start()) {
       BlockDriver disk = vm.disk();
-      List<Buffer> buffers = new ArrayList<>(List.of(disk.source(header(READ, 1)), disk.target(512), disk.target(1)));
+      List<Buffer> buffers =
+          new ArrayList<>(List.of(disk.source(header(READ, 1)), disk.target(512), disk.target(1)));
       Buffer moved = buffers.get(part);
       buffers.set(part, new Buffer(GuestRam.BOUNDARY + 0x10000, moved.length(), moved.writable()));
       vm.ram().truncate(GuestRam.BOUNDARY);
@@ -142,6 +159,7 @@ class HostileFrontEndTest extends VhostTestBase {
       vm.disk().read(1, 512);
       vm.disk().read(1, 512);
       hold.awaitArrivals(2);
+      device.fail(1, new IOException("bad address"));
       vm.ram().file().resize(0);
       vm.disk().ring().kick.signal();
       hold.release();
@@ -151,7 +169,8 @@ class HostileFrontEndTest extends VhostTestBase {
     }
   }
 
-  private void assertDisconnected(String message, int type, ByteBuffer payload, Descriptor... descriptors) throws IOException {
+  private void assertDisconnected(
+      String message, int type, ByteBuffer payload, Descriptor... descriptors) throws IOException {
     bed.listen();
     try (FrontEndSocket socket = FrontEndSocket.connect(bed.socket)) {
       socket.send(type, payload, descriptors);
@@ -170,11 +189,21 @@ class HostileFrontEndTest extends VhostTestBase {
       assertDisconnected("not an eventfd", FrontEndSocket.SET_VRING_CALL, longs(0), socket);
       assertDisconnected("expected 1 descriptor", FrontEndSocket.SET_VRING_KICK, longs(0));
       assertDisconnected("cannot map", FrontEndSocket.SET_MEM_TABLE, longs(1, 0, 4097, 0, 0), file);
-      assertDisconnected("cannot map", FrontEndSocket.SET_MEM_TABLE, longs(2, 0, 4096, 0, 0, 4096, 1, 0, 0), file, socket);
-      assertDisconnected("invalid region", FrontEndSocket.SET_MEM_TABLE, longs(1, 0, 1L << 46, 0, 0), file);
+      assertDisconnected(
+          "cannot map",
+          FrontEndSocket.SET_MEM_TABLE,
+          longs(2, 0, 4096, 0, 0, 4096, 1, 0, 0),
+          file,
+          socket);
+      assertDisconnected(
+          "invalid region", FrontEndSocket.SET_MEM_TABLE, longs(1, 0, 1L << 46, 0, 0), file);
       assertDisconnected("sealed", FrontEndSocket.SET_LOG_BASE, longs(4096, 0), file);
       assertDisconnected("cannot track", FrontEndSocket.GET_INFLIGHT_FD, longs(0, 0, -1));
-      assertDisconnected("sent too many", FrontEndSocket.GET_FEATURES, longs(), Collections.nCopies(9, file).toArray(Descriptor[]::new));
+      assertDisconnected(
+          "sent too many",
+          FrontEndSocket.GET_FEATURES,
+          longs(),
+          Collections.nCopies(9, file).toArray(Descriptor[]::new));
     }
   }
 

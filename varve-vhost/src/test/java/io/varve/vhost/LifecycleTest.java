@@ -1,26 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.BlockDriver.OK;
+import static io.varve.testkit.vhost.BlockDriver.READ;
+import static io.varve.testkit.vhost.BlockDriver.WRITE;
+import static io.varve.testkit.vhost.BlockDriver.filled;
+import static io.varve.testkit.vhost.BlockDriver.header;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.MemoryFile;
 import io.varve.ffi.ipc.SharedMemory;
+import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.BlockDriver.Buffer;
 import io.varve.testkit.vhost.BlockDriver.Request;
-import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.FrontEndSocket;
 import io.varve.testkit.vhost.GuestRam;
-import io.varve.testkit.vhost.VhostFrontEnd.Option;
 import io.varve.testkit.vhost.VhostFrontEnd;
+import io.varve.testkit.vhost.VhostFrontEnd.Option;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import static io.varve.testkit.vhost.BlockDriver.READ;
-import static io.varve.testkit.vhost.BlockDriver.WRITE;
-import static io.varve.testkit.vhost.BlockDriver.OK;
-import static io.varve.testkit.vhost.BlockDriver.filled;
-import static io.varve.testkit.vhost.BlockDriver.header;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// Stopping, reconnecting, migrating and resizing.
 class LifecycleTest extends VhostTestBase {
@@ -142,7 +143,8 @@ class LifecycleTest extends VhostTestBase {
       vm.pause();
 
       assertThat(vm.takeDirtyPages())
-          .containsExactly(disk.ring().usedAddress, page - 0x1000, page, page + 0x1000, status.address());
+          .containsExactly(
+              disk.ring().usedAddress, page - 0x1000, page, page + 0x1000, status.address());
     }
   }
 

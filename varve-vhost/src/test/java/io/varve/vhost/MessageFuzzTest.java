@@ -1,6 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.FrontEndSocket.GET_CONFIG;
+import static io.varve.testkit.vhost.FrontEndSocket.GET_FEATURES;
+import static io.varve.testkit.vhost.FrontEndSocket.GET_INFLIGHT_FD;
+import static io.varve.testkit.vhost.FrontEndSocket.GET_VRING_BASE;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_BACKEND_REQ_FD;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_FEATURES;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_INFLIGHT_FD;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_LOG_BASE;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_MEM_TABLE;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ADDR;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_BASE;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_CALL;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ENABLE;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ERR;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_KICK;
+import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_NUM;
+import static io.varve.testkit.vhost.FrontEndSocket.allocate;
+import static io.varve.testkit.vhost.FrontEndSocket.longs;
+import static io.varve.testkit.vhost.FrontEndSocket.message;
+import static io.varve.testkit.vhost.FrontEndSocket.pair;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.Descriptor;
 import io.varve.ffi.ipc.MemoryFile;
 import io.varve.ffi.ipc.UnixSocket;
@@ -16,27 +38,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.random.RandomGenerator;
-import static io.varve.testkit.vhost.FrontEndSocket.GET_FEATURES;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_FEATURES;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_MEM_TABLE;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_LOG_BASE;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_NUM;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ADDR;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_BASE;
-import static io.varve.testkit.vhost.FrontEndSocket.GET_VRING_BASE;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_KICK;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_CALL;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ERR;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_VRING_ENABLE;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_BACKEND_REQ_FD;
-import static io.varve.testkit.vhost.FrontEndSocket.GET_CONFIG;
-import static io.varve.testkit.vhost.FrontEndSocket.GET_INFLIGHT_FD;
-import static io.varve.testkit.vhost.FrontEndSocket.SET_INFLIGHT_FD;
-import static io.varve.testkit.vhost.FrontEndSocket.allocate;
-import static io.varve.testkit.vhost.FrontEndSocket.longs;
-import static io.varve.testkit.vhost.FrontEndSocket.pair;
-import static io.varve.testkit.vhost.FrontEndSocket.message;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// Sends a valid conversation with damaged, missing, reordered and split messages and the wrong
 /// descriptors. The back end may disconnect, but must throw nothing unexpected and leak nothing.
@@ -67,7 +68,8 @@ class MessageFuzzTest extends VhostTestBase {
         // A message that is refused ends every conversation, unless a longer one swallows it.
         conversation.add(new Sent(0, allocate(4200)));
         for (Sent each : conversation) {
-          int split = random.nextInt(4) == 0 ? random.nextInt(1, each.bytes.limit()) : each.bytes.limit();
+          int split =
+              random.nextInt(4) == 0 ? random.nextInt(1, each.bytes.limit()) : each.bytes.limit();
           socket.sendBytes(each.bytes.slice(0, split), each.descriptors);
           socket.sendBytes(each.bytes.position(split), List.of());
         }
@@ -75,7 +77,9 @@ class MessageFuzzTest extends VhostTestBase {
         vm.ram().assertMarginsUntouched();
       }
     }
-    assertThat(bed.log).as("the conversations that ended early").anyMatch(line -> !line.contains("message 0"));
+    assertThat(bed.log)
+        .as("the conversations that ended early")
+        .anyMatch(line -> !line.contains("message 0"));
   }
 
   private static List<Sent> conversation(VhostFrontEnd vm, MemoryFile sealed, UnixSocket back) {
@@ -102,7 +106,8 @@ class MessageFuzzTest extends VhostTestBase {
             new Sent(GET_VRING_BASE, longs(0))));
   }
 
-  private static void damage(List<Sent> conversation, List<Descriptor> spare, RandomGenerator random) {
+  private static void damage(
+      List<Sent> conversation, List<Descriptor> spare, RandomGenerator random) {
     Mutator mutator = new Mutator(random);
     for (int i = random.nextInt(4); i >= 0; i--) {
       int index = random.nextInt(conversation.size());
@@ -117,7 +122,11 @@ class MessageFuzzTest extends VhostTestBase {
         case 5 -> sent.bytes.putInt(0, random.nextInt(45));
         case 6 -> mutator.mutate(sent.bytes.slice(0, 12));
         // The memory table is left intact, because the margins are checked against it.
-        default -> mutator.mutate(sent.bytes.getInt(0) == SET_MEM_TABLE ? sent.bytes.slice(12, 8) : sent.bytes.slice(12, payload));
+        default ->
+            mutator.mutate(
+                sent.bytes.getInt(0) == SET_MEM_TABLE
+                    ? sent.bytes.slice(12, 8)
+                    : sent.bytes.slice(12, payload));
       }
     }
   }
@@ -130,7 +139,9 @@ class MessageFuzzTest extends VhostTestBase {
         ByteBuffer table = vm.ram().table();
         new Mutator(random).mutate(table);
         vm.socket().send(SET_MEM_TABLE, table, vm.ram().file(), vm.ram().file());
-        vm.disk().submit(BlockDriver.READ, 0, new BlockDriver.Buffer(GuestRam.BOUNDARY - 512, 1024, true));
+        vm.disk()
+            .submit(
+                BlockDriver.READ, 0, new BlockDriver.Buffer(GuestRam.BOUNDARY - 512, 1024, true));
         vm.socket().sendBytes(message(0, longs()), List.of());
         vm.socket().awaitClosed();
       }

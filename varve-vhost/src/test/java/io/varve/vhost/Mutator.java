@@ -8,8 +8,22 @@ import java.util.random.RandomGenerator;
 /// Damages valid structures with the values that parsers get wrong.
 record Mutator(RandomGenerator random) {
   private static final long[] EDGES = {
-    0, 1, 16, 128, 256, 512, 1024, 4096, 1 << 16, 1L << 31, 1L << 55, Long.MIN_VALUE,
-    FakeDevice.SIZE / 512, GuestRam.BASE, GuestRam.BOUNDARY, GuestRam.BASE + GuestRam.SIZE
+    0,
+    1,
+    16,
+    128,
+    256,
+    512,
+    1024,
+    4096,
+    1 << 16,
+    1L << 31,
+    1L << 55,
+    Long.MIN_VALUE,
+    FakeDevice.SIZE / 512,
+    GuestRam.BASE,
+    GuestRam.BOUNDARY,
+    GuestRam.BASE + GuestRam.SIZE
   };
 
   /// Changes one aligned field of 1, 2, 4 or 8 bytes.

@@ -1,14 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.BlockDriver.DISCARD;
+import static io.varve.testkit.vhost.BlockDriver.FLUSH;
+import static io.varve.testkit.vhost.BlockDriver.GET_ID;
+import static io.varve.testkit.vhost.BlockDriver.IO_ERROR;
+import static io.varve.testkit.vhost.BlockDriver.OK;
+import static io.varve.testkit.vhost.BlockDriver.READ;
+import static io.varve.testkit.vhost.BlockDriver.UNSUPPORTED;
+import static io.varve.testkit.vhost.BlockDriver.WRITE;
+import static io.varve.testkit.vhost.BlockDriver.WRITE_ZEROES;
+import static io.varve.testkit.vhost.BlockDriver.filled;
+import static io.varve.testkit.vhost.BlockDriver.header;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.image.storage.NoSpaceException;
+import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.BlockDriver.Buffer;
 import io.varve.testkit.vhost.BlockDriver.Request;
-import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.DriverRing;
 import io.varve.testkit.vhost.GuestRam;
-import io.varve.testkit.vhost.VhostFrontEnd.Option;
 import io.varve.testkit.vhost.VhostFrontEnd;
+import io.varve.testkit.vhost.VhostFrontEnd.Option;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -16,19 +30,6 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import static io.varve.testkit.vhost.BlockDriver.READ;
-import static io.varve.testkit.vhost.BlockDriver.WRITE;
-import static io.varve.testkit.vhost.BlockDriver.FLUSH;
-import static io.varve.testkit.vhost.BlockDriver.GET_ID;
-import static io.varve.testkit.vhost.BlockDriver.DISCARD;
-import static io.varve.testkit.vhost.BlockDriver.WRITE_ZEROES;
-import static io.varve.testkit.vhost.BlockDriver.OK;
-import static io.varve.testkit.vhost.BlockDriver.IO_ERROR;
-import static io.varve.testkit.vhost.BlockDriver.UNSUPPORTED;
-import static io.varve.testkit.vhost.BlockDriver.filled;
-import static io.varve.testkit.vhost.BlockDriver.header;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThat;
 
 class RequestTest extends VhostTestBase {
   @ParameterizedTest
@@ -48,7 +49,11 @@ class RequestTest extends VhostTestBase {
       BlockDriver disk = vm.disk();
       byte[] all = ByteBuffer.allocate(528).put(header(WRITE, 9)).put(filled(70, 512)).array();
       List<Buffer> write =
-          List.of(disk.source(Arrays.copyOf(all, 5)), disk.source(new byte[0]), disk.source(Arrays.copyOfRange(all, 5, 528)), disk.target(1));
+          List.of(
+              disk.source(Arrays.copyOf(all, 5)),
+              disk.source(new byte[0]),
+              disk.source(Arrays.copyOfRange(all, 5, 528)),
+              disk.target(1));
       List<Buffer> read = List.of(disk.source(header(READ, 9)), disk.target(3), disk.target(510));
 
       assertThat(disk.submit(disk.prepare(write)).await()).isEqualTo(OK);
@@ -73,7 +78,8 @@ class RequestTest extends VhostTestBase {
       vm.disk().write(4, new byte[512]).data();
       vm.disk().submit(FLUSH, 0).data();
 
-      assertThat(device.calls).containsExactly("discard 1", "zero 2", "unmap 3", "write 4", "flush");
+      assertThat(device.calls)
+          .containsExactly("discard 1", "zero 2", "unmap 3", "write 4", "flush");
       assertThat(vm.disk().submit(GET_ID, 0, vm.disk().target(20)).data())
           .isEqualTo(Arrays.copyOf("pool-disk".getBytes(UTF_8), 20));
     }

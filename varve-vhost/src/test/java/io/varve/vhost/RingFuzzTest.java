@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.BlockDriver.DISCARD;
+import static io.varve.testkit.vhost.BlockDriver.FLUSH;
+import static io.varve.testkit.vhost.BlockDriver.GET_ID;
+import static io.varve.testkit.vhost.BlockDriver.READ;
+import static io.varve.testkit.vhost.BlockDriver.WRITE;
+import static io.varve.testkit.vhost.BlockDriver.WRITE_ZEROES;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.testkit.SeededTest;
-import io.varve.testkit.vhost.BlockDriver.Buffer;
 import io.varve.testkit.vhost.BlockDriver;
+import io.varve.testkit.vhost.BlockDriver.Buffer;
 import io.varve.testkit.vhost.DriverRing;
 import io.varve.testkit.vhost.FrontEndSocket;
 import io.varve.testkit.vhost.VhostFrontEnd;
@@ -13,19 +21,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import static io.varve.testkit.vhost.BlockDriver.READ;
-import static io.varve.testkit.vhost.BlockDriver.WRITE;
-import static io.varve.testkit.vhost.BlockDriver.FLUSH;
-import static io.varve.testkit.vhost.BlockDriver.GET_ID;
-import static io.varve.testkit.vhost.BlockDriver.DISCARD;
-import static io.varve.testkit.vhost.BlockDriver.WRITE_ZEROES;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// Damages rings and requests before and while the back end reads them. Whatever they contain, it
 /// must stay inside guest memory and the disk, throw nothing unexpected, and stop when asked.
 class RingFuzzTest extends VhostTestBase {
   private static final int GUESTS = 25;
-  private static final int[] TYPES = {READ, READ, WRITE, WRITE, FLUSH, GET_ID, DISCARD, WRITE_ZEROES};
+  private static final int[] TYPES = {
+    READ, READ, WRITE, WRITE, FLUSH, GET_ID, DISCARD, WRITE_ZEROES
+  };
 
   @SeededTest(4)
   void aDamagedRingHarmsOnlyItsGuest(RandomGenerator random) throws IOException {
@@ -33,7 +36,9 @@ class RingFuzzTest extends VhostTestBase {
       bed.listen();
       device.readOnly = random.nextInt(8) == 0;
       VhostFrontEnd.Option[] options =
-          Arrays.stream(VhostFrontEnd.Option.values()).filter(_ -> random.nextInt(3) == 0).toArray(VhostFrontEnd.Option[]::new);
+          Arrays.stream(VhostFrontEnd.Option.values())
+              .filter(_ -> random.nextInt(3) == 0)
+              .toArray(VhostFrontEnd.Option[]::new);
       try (VhostFrontEnd vm = start(options)) {
         if (random.nextBoolean()) {
           vm.startLogging();
@@ -89,8 +94,14 @@ class RingFuzzTest extends VhostTestBase {
     long sector = random.nextInt(FakeDevice.SIZE / 512);
     Buffer[] data =
         switch (type) {
-          case READ -> Stream.generate(() -> disk.target(512)).limit(random.nextInt(1, 4)).toArray(Buffer[]::new);
-          case WRITE -> Stream.generate(() -> disk.source(new byte[512])).limit(random.nextInt(1, 4)).toArray(Buffer[]::new);
+          case READ ->
+              Stream.generate(() -> disk.target(512))
+                  .limit(random.nextInt(1, 4))
+                  .toArray(Buffer[]::new);
+          case WRITE ->
+              Stream.generate(() -> disk.source(new byte[512]))
+                  .limit(random.nextInt(1, 4))
+                  .toArray(Buffer[]::new);
           case GET_ID -> new Buffer[] {disk.target(20)};
           case FLUSH -> new Buffer[0];
           default -> new Buffer[] {disk.source(FrontEndSocket.longs(sector, 8).array())};

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vhost;
 
+import static io.varve.testkit.vhost.BlockDriver.filled;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.image.device.DeviceClient;
 import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.IOException;
@@ -13,8 +16,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
-import static io.varve.testkit.vhost.BlockDriver.filled;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// A server with the disk under test, and a second one that nothing may harm.
 final class VhostBed implements AutoCloseable {
@@ -66,12 +67,20 @@ final class VhostBed implements AutoCloseable {
     }
   }
 
-  /// The eventfds, sockets and memfds that this process has open or mapped, and the server's threads.
+  /// The eventfds, sockets and memfds that this process has open or mapped, and the server's
+  /// threads.
   static long resources() {
     try (Stream<Path> descriptors = Files.list(Path.of("/proc/self/fd"))) {
-      return descriptors.map(VhostBed::target).filter(name -> name.matches("(socket|anon_inode|/memfd):.*")).count()
-          + Files.readAllLines(Path.of("/proc/self/maps")).stream().filter(line -> line.contains("/memfd:")).count()
-          + Thread.getAllStackTraces().keySet().stream().filter(thread -> thread.getName().startsWith("vhost-")).count();
+      return descriptors
+              .map(VhostBed::target)
+              .filter(name -> name.matches("(socket|anon_inode|/memfd):.*"))
+              .count()
+          + Files.readAllLines(Path.of("/proc/self/maps")).stream()
+              .filter(line -> line.contains("/memfd:"))
+              .count()
+          + Thread.getAllStackTraces().keySet().stream()
+              .filter(thread -> thread.getName().startsWith("vhost-"))
+              .count();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.frontend;
 
-import io.varve.api.data.Extent;
 import io.varve.image.device.BlockDevice;
 import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.VhostFrontEnd;
@@ -45,7 +44,9 @@ class VhostFrontEndTest extends FrontEndContract {
     @Override
     public void read(long offset, ByteBuffer... targets) throws IOException {
       BlockDriver.Buffer[] buffers =
-          Arrays.stream(targets).map(target -> driver.target(target.remaining())).toArray(BlockDriver.Buffer[]::new);
+          Arrays.stream(targets)
+              .map(target -> driver.target(target.remaining()))
+              .toArray(BlockDriver.Buffer[]::new);
       byte[] data = await(driver.submit(BlockDriver.READ, offset / 512, buffers));
       int at = 0;
       for (int i = 0; i < targets.length; at += buffers[i++].length()) {
@@ -56,7 +57,9 @@ class VhostFrontEndTest extends FrontEndContract {
     @Override
     public void write(long offset, ByteBuffer... sources) throws IOException {
       BlockDriver.Buffer[] buffers =
-          Arrays.stream(sources).map(source -> driver.source(source.array())).toArray(BlockDriver.Buffer[]::new);
+          Arrays.stream(sources)
+              .map(source -> driver.source(source.array()))
+              .toArray(BlockDriver.Buffer[]::new);
       await(driver.submit(BlockDriver.WRITE, offset / 512, buffers));
     }
 
@@ -66,8 +69,11 @@ class VhostFrontEndTest extends FrontEndContract {
     }
 
     @Override
-    public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast) throws IOException {
-      await(driver.range(BlockDriver.WRITE_ZEROES, offset / 512, (int) length / 512, mayUnmap ? 1 : 0));
+    public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast)
+        throws IOException {
+      await(
+          driver.range(
+              BlockDriver.WRITE_ZEROES, offset / 512, (int) length / 512, mayUnmap ? 1 : 0));
       return true;
     }
 

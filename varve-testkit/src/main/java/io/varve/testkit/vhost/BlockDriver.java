@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit.vhost;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -9,7 +11,6 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// The virtio-blk driver of one queue. One thread uses it.
 public final class BlockDriver {
@@ -71,7 +72,9 @@ public final class BlockDriver {
     public byte[] data() throws IOException {
       assertThat(await()).as("the status").isEqualTo(OK);
       ByteArrayOutputStream all = new ByteArrayOutputStream();
-      buffers.stream().filter(Buffer::writable).forEach(each -> all.writeBytes(ram.read(each.address, each.length)));
+      buffers.stream()
+          .filter(Buffer::writable)
+          .forEach(each -> all.writeBytes(ram.read(each.address, each.length)));
       assertThat(written).as("the length in the used ring").isEqualTo(all.size());
       return Arrays.copyOf(all.toByteArray(), written - 1);
     }
@@ -132,10 +135,17 @@ public final class BlockDriver {
       boolean last = i == buffers.size() - 1;
       int flags = (last ? 0 : DriverRing.NEXT) | (buffer.writable ? DriverRing.WRITE : 0);
       int next = last ? 0 : indirect ? i + 1 : request.descriptors.get(i + 1);
-      ring.describe(table, indirect ? i : request.descriptors.get(i), buffer.address, buffer.length, flags, next);
+      ring.describe(
+          table,
+          indirect ? i : request.descriptors.get(i),
+          buffer.address,
+          buffer.length,
+          flags,
+          next);
     }
     if (indirect) {
-      ring.describe(ring.tableAddress, request.head(), table, 16 * buffers.size(), DriverRing.INDIRECT, 0);
+      ring.describe(
+          ring.tableAddress, request.head(), table, 16 * buffers.size(), DriverRing.INDIRECT, 0);
     }
     inFlight.put(request.head(), request);
     return request;
@@ -168,6 +178,7 @@ public final class BlockDriver {
 
   /// A discard or a write of zeros.
   public Request range(int type, long sector, int sectors, int flags) {
-    return submit(type, 0, source(FrontEndSocket.longs(sector, FrontEndSocket.pair(sectors, flags)).array()));
+    return submit(
+        type, 0, source(FrontEndSocket.longs(sector, FrontEndSocket.pair(sectors, flags)).array()));
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit.vhost;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.EventFd;
 import io.varve.ffi.ipc.SharedMemory;
 import java.io.IOException;
@@ -8,7 +10,6 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// The driver's side of a split virtqueue. It kicks only when asked to, and waits only for
 /// interrupts, so that a lost notification fails a test.

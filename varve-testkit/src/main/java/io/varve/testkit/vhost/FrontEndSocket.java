@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit.vhost;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.Descriptor;
 import io.varve.ffi.ipc.UnixSocket;
 import java.io.IOException;
@@ -10,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// The front end's side of a vhost-user socket.
 public final class FrontEndSocket implements AutoCloseable {
@@ -70,11 +71,17 @@ public final class FrontEndSocket implements AutoCloseable {
 
   /// A complete message, which asks for no acknowledgement.
   public static ByteBuffer message(int type, ByteBuffer payload) {
-    return allocate(12 + payload.limit()).putInt(type).putInt(1).putInt(payload.limit()).put(payload.rewind()).flip();
+    return allocate(12 + payload.limit())
+        .putInt(type)
+        .putInt(1)
+        .putInt(payload.limit())
+        .put(payload.rewind())
+        .flip();
   }
 
   /// Returns false if the back end has closed the connection.
-  public boolean sendBytes(ByteBuffer bytes, List<? extends Descriptor> descriptors) throws IOException {
+  public boolean sendBytes(ByteBuffer bytes, List<? extends Descriptor> descriptors)
+      throws IOException {
     return socket.send(bytes, descriptors);
   }
 
@@ -85,7 +92,8 @@ public final class FrontEndSocket implements AutoCloseable {
   }
 
   /// Sends a message, and returns the payload of its reply.
-  public ByteBuffer call(int type, ByteBuffer payload, Descriptor... descriptors) throws IOException {
+  public ByteBuffer call(int type, ByteBuffer payload, Descriptor... descriptors)
+      throws IOException {
     send(type, payload, descriptors);
     return receive(type, new ArrayList<>());
   }

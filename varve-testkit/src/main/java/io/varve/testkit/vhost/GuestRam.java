@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit.vhost;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.ffi.ipc.MemoryFile;
 import io.varve.ffi.ipc.SharedMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// A guest's memory: one memfd that is shared as two adjacent regions. Guest addresses, front-end
 /// addresses and file offsets all differ, so that a back end cannot confuse them unnoticed.

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit.vhost;
 
+import static io.varve.testkit.vhost.FrontEndSocket.longs;
+import static io.varve.testkit.vhost.FrontEndSocket.pair;
+
 import io.varve.ffi.ipc.Descriptor;
 import io.varve.ffi.ipc.MemoryFile;
 import io.varve.ffi.ipc.SharedMemory;
@@ -16,8 +19,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import static io.varve.testkit.vhost.FrontEndSocket.longs;
-import static io.varve.testkit.vhost.FrontEndSocket.pair;
 
 /// A VM's side of one vhost-user-blk disk. It sends what QEMU sends, and like QEMU keeps its memory
 /// and its inflight area across connections. One thread uses it.
@@ -98,7 +99,10 @@ public final class VhostFrontEnd implements AutoCloseable {
     features = socket().call(FrontEndSocket.GET_FEATURES, longs()).getLong() & ~LOG_ALL;
     features &= ~(options.contains(Option.NO_FLUSH) ? FLUSH : 0);
     features &= ~(options.contains(Option.NO_EVENT_INDEX) ? EVENT_IDX : 0);
-    socket().send(FrontEndSocket.SET_PROTOCOL_FEATURES, socket().call(FrontEndSocket.GET_PROTOCOL_FEATURES, longs()));
+    socket()
+        .send(
+            FrontEndSocket.SET_PROTOCOL_FEATURES,
+            socket().call(FrontEndSocket.GET_PROTOCOL_FEATURES, longs()));
     List<UnixSocket> ends = UnixSocket.pair();
     backChannel = new FrontEndSocket(ends.getFirst());
     try (UnixSocket theirs = ends.getLast()) {
@@ -149,7 +153,10 @@ public final class VhostFrontEnd implements AutoCloseable {
   /// Reads a range of the configuration space.
   public ByteBuffer config(int offset, int length) throws IOException {
     ByteBuffer request = FrontEndSocket.allocate(12 + length).putInt(offset).putInt(length);
-    return socket().call(FrontEndSocket.GET_CONFIG, request).slice(12, length).order(ByteOrder.LITTLE_ENDIAN);
+    return socket()
+        .call(FrontEndSocket.GET_CONFIG, request)
+        .slice(12, length)
+        .order(ByteOrder.LITTLE_ENDIAN);
   }
 
   /// The disk's size in bytes.
@@ -183,7 +190,8 @@ public final class VhostFrontEnd implements AutoCloseable {
     socket().sync();
   }
 
-  /// Returns the guest addresses of the pages in the dirty log, and clears it. Call it while paused.
+  /// Returns the guest addresses of the pages in the dirty log, and clears it. Call it while
+  /// paused.
   public List<Long> takeDirtyPages() {
     ByteBuffer bits = Objects.requireNonNull(log).buffer(0, LOG_BYTES);
     List<Long> pages = BitSet.valueOf(bits).stream().mapToObj(page -> 4096L * page).toList();
