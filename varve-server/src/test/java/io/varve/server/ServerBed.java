@@ -224,11 +224,10 @@ final class ServerBed implements AutoCloseable {
     server.close();
     own.close();
     verbs.close();
-    try (var files = Files.newDirectoryStream(sockets)) {
-      for (Path file : files) {
+    try (var files = Files.walk(sockets)) {
+      for (Path file : files.toList().reversed()) {
         Files.delete(file);
       }
     }
-    Files.delete(sockets);
   }
 }

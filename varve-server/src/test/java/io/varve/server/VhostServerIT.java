@@ -12,6 +12,7 @@ import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.AttachmentState;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.VhostFrontEnd;
@@ -114,15 +115,16 @@ class VhostServerIT {
   }
 
   @Test
-  void aNameThatIsTooLongForASocketIsStillServedOverNbd() throws IOException {
+  void aNameThatIsTooLongForASocketIsStillExported() throws IOException {
     String name = "d".repeat(63);
-    try (ServerBed bed =
-        new ServerBed(Files.createDirectory(folder.resolve("f".repeat(20))))
-            .withDisk(name, 1 << 20)) {
-      assertThat(bed.server.exports().attach(name).vhostSocket()).isNull();
-      assertThatThrownBy(() -> socket(bed, "p/" + name))
-          .hasMessageContaining("longer than 107 bytes");
-      bed.connect(name).close();
+    String snapshot = "p/" + name + "@" + name;
+    try (ServerBed bed = new ServerBed(folder).withDisk(name, 1 << 20)) {
+      bed.verbs.snapshots().create(at(name), name, SnapshotKindChoice.AUTO);
+      assertThat(bed.server.exports().attach(snapshot).vhostSocket()).isNull();
+      assertThatThrownBy(() -> socket(bed, snapshot)).hasMessageContaining("longer than 107 bytes");
+      assertThat(bed.server.exports().list())
+          .extracting(ExportControl.Export::disk)
+          .containsExactly(snapshot);
     }
   }
 }

@@ -111,12 +111,11 @@ class ServedRevertIT {
     server.destroy();
     assertThat(server.waitFor(60, TimeUnit.SECONDS)).isTrue();
     varve.close();
-    try (var files = Files.newDirectoryStream(sockets)) {
-      for (Path file : files) {
+    try (var files = Files.walk(sockets)) {
+      for (Path file : files.toList().reversed()) {
         Files.delete(file);
       }
     }
-    Files.delete(sockets);
   }
 
   private QemuGuest boot() throws IOException {
