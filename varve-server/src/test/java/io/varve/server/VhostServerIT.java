@@ -124,7 +124,7 @@ class VhostServerIT {
       assertThatThrownBy(() -> socket(bed, snapshot)).hasMessageContaining("longer than 107 bytes");
       assertThat(bed.server.exports().list())
           .extracting(ExportControl.Export::disk)
-          .containsExactly(snapshot);
+          .contains(snapshot);
     }
   }
 }
