@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.doctor.CheckVerdict;
 import io.varve.api.doctor.FindingKind;
 import io.varve.api.job.JobState;
+import io.varve.api.pool.IoMode;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.pool.QuorumProfile;
 import io.varve.api.schedule.ScheduleScope;
@@ -38,6 +39,7 @@ class EnumsTest {
     assertSameConstants(io.varve.engine.model.UpkeepEvent.Kind.values(), UpkeepEventKind.values());
     assertSameConstants(ScheduleSubject.Kind.values(), ScheduleScope.values());
     assertSameConstants(VmCloneChange.Kind.values(), DefinitionChangeKind.values());
+    assertSameConstants(io.varve.engine.serve.IoMode.values(), IoMode.values());
     // The engine does not know the cluster.
     assertSameConstants(
         DoctorReport.Kind.values(),

@@ -2,6 +2,7 @@
 package io.varve.api.disk;
 
 import io.varve.api.Doc;
+import io.varve.api.pool.IoMode;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Changes the settings of a disk. Absent fields stay as they are.")
@@ -11,4 +12,5 @@ public record SetDisk(
     @Doc("The name of the disk.") String disk,
     @Doc("Requests per second, at least 10; 0 removes the limit.") @Nullable Long iops,
     @Doc("Bytes read and written per second, such as 100M; at least 1M; 0 removes the limit.")
-        @Nullable String bandwidth) {}
+        @Nullable String bandwidth,
+    @Doc("Applies when a server next opens the disk.") @Nullable IoMode ioMode) {}

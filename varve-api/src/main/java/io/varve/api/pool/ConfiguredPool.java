@@ -13,4 +13,5 @@ public record ConfiguredPool(
     @Doc("Its reserve; null for external storage.") @Nullable Reserve reserve,
     @Doc("Its takeover settings, if the request changed them.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable PoolTakeover takeover) {}
+        @Nullable PoolTakeover takeover,
+    @Doc("Its I/O mode.") IoModeSetting ioMode) {}

@@ -3,10 +3,12 @@ package io.varve.api.pool;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.varve.api.Doc;
+import org.jspecify.annotations.Nullable;
 
 @Doc("A pool with its space.")
 public record PoolDetails(
     @JsonUnwrapped Pool pool,
     @Doc("The size of the reserve on this file system.") long reserveBytes,
     @Doc("Its space.") PoolAccount account,
-    @Doc("The reserve as configured.") Reserve reserve) {}
+    @Doc("The reserve as configured.") Reserve reserve,
+    @Doc("Its I/O mode; null if the pool cannot be used.") @Nullable IoModeSetting ioMode) {}

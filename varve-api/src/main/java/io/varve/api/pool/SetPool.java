@@ -19,4 +19,5 @@ public record SetPool(
     @Doc("What happens when a host of a shared pool fails: `manual`, `auto` or `restart`.")
         @Nullable String takeover,
     @Doc("Seconds from the end of a host's lease to its automatic takeover.")
-        @Nullable Integer takeoverDelay) {}
+        @Nullable Integer takeoverDelay,
+    @Doc("The I/O mode of disks that have none of their own.") @Nullable IoMode ioMode) {}

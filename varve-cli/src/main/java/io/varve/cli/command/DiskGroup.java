@@ -278,6 +278,9 @@ final class DiskGroup {
       if (limits != null) {
         facts.row("limits", limits + ", while it is served");
       }
+      if (details.settings() != null) {
+        facts.row("I/O mode", PoolText.ioMode(details.settings().ioMode()));
+      }
       if (details.owner() != null) {
         facts.row("owner", PoolSharingCommands.owner(details.owner()));
       }

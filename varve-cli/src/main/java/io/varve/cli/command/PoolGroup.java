@@ -212,8 +212,7 @@ final class PoolGroup {
     @Override
     void run(Session session) {
       PoolDetails details = session.call(PoolOperations.SHOW, new PoolRequest(name));
-      List<String> lines =
-          new ArrayList<>(PoolText.lines(session, details.pool(), details.reserve()));
+      List<String> lines = new ArrayList<>(PoolText.lines(session, details));
       lines.addAll(PoolText.space(session, name, details.account()));
       session.answer(details, lines);
     }

@@ -2,6 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.api.pool.ConfiguredPool;
+import io.varve.api.pool.IoMode;
 import io.varve.api.pool.Pool;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.pool.SetPool;
@@ -31,6 +32,9 @@ import picocli.CommandLine.Parameters;
       "",
       "--reserve is the free space that imports and merges leave untouched (default: 5%% of",
       "the file system, at most 1 GiB). VARVE_RESERVE overrides it.",
+      "",
+      "--io-mode direct makes 'varve serve' bypass the host's page cache for the disks that it",
+      "opens from now on. Shared pools are direct by default, and other pools buffered.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -39,6 +43,7 @@ import picocli.CommandLine.Parameters;
       "  varve pool set main --compact-depth 64 --compact-dead 30%%",
       "  varve pool set main --extended-l2 off",
       "  varve pool set main --reserve 20G",
+      "  varve pool set main --io-mode direct",
     })
 final class PoolSettings extends Action {
   @Parameters(index = "0", paramLabel = "POOL")
@@ -93,6 +98,12 @@ final class PoolSettings extends Action {
       description = "wait this long after the host's lease has expired (default: 3)")
   @Nullable Integer takeoverDelay;
 
+  @Option(
+      names = "--io-mode",
+      paramLabel = "MODE",
+      description = "buffered, direct or default; a disk's own mode takes precedence")
+  @Nullable IoMode ioMode;
+
   @Override
   void run(Session session) {
     ConfiguredPool result =
@@ -106,7 +117,8 @@ final class PoolSettings extends Action {
                 extendedL2,
                 reserve,
                 takeover,
-                takeoverDelay));
+                takeoverDelay,
+                ioMode));
     if (result.takeover() != null) {
       session.answer(result, HostTakeover.describe(result.takeover()));
       return;
@@ -118,6 +130,9 @@ final class PoolSettings extends Action {
     if (result.reserve() != null) {
       text += "; new layers have " + (after.extendedL2() ? "subclusters" : "no subclusters");
       text += "; reserve: " + PoolText.reserve(session, result.reserve());
+    }
+    if (ioMode != null) {
+      text += "; I/O mode: " + PoolText.ioMode(result.ioMode());
     }
     session.answer(result, text);
   }

@@ -3,9 +3,12 @@ package io.varve.cli.command;
 
 import io.varve.api.pool.Capability;
 import io.varve.api.pool.CompactionSettings;
+import io.varve.api.pool.IoMode;
+import io.varve.api.pool.IoModeSetting;
 import io.varve.api.pool.LowSpace;
 import io.varve.api.pool.Pool;
 import io.varve.api.pool.PoolAccount;
+import io.varve.api.pool.PoolDetails;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.pool.Reserve;
 import io.varve.api.pool.Storage;
@@ -18,12 +21,14 @@ import io.varve.ops.dispatch.Problems;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /// Pools as text.
 final class PoolText {
   private PoolText() {}
 
-  static List<String> lines(Session session, Pool pool, Reserve reserve) {
+  static List<String> lines(Session session, PoolDetails details) {
+    Pool pool = details.pool();
     Table facts = new Table(Column.left(""), Column.left(""));
     facts.row("kind", Enums.word(pool.kind()) + " storage");
     facts.row("path", pool.path());
@@ -55,7 +60,11 @@ final class PoolText {
                       session.size(store.totalBytes())));
       facts.row("features", abilities(store));
     }
-    facts.row("reserve", reserve(session, reserve) + ": imports and merges leave it untouched");
+    facts.row(
+        "reserve", reserve(session, details.reserve()) + ": imports and merges leave it untouched");
+    if (details.ioMode() != null) {
+      facts.row("I/O mode", ioMode(details.ioMode()));
+    }
     if (pool.problem() != null) {
       facts.row("problem", pool.problem());
     }
@@ -167,5 +176,10 @@ final class PoolText {
   static String lowSpace(Session session, LowSpace low) {
     return "! %s is nearly full: %s free of %s"
         .formatted(low.path(), session.size(low.freeBytes()), session.size(low.totalBytes()));
+  }
+
+  static String ioMode(IoModeSetting mode) {
+    return mode.effective().name().toLowerCase(Locale.ROOT)
+        + (mode.configured() == IoMode.DEFAULT ? " (default)" : "");
   }
 }

@@ -67,6 +67,14 @@ public interface DiskHost {
   /// Changes the settings of a disk. Its server applies them within a second.
   void changeSettings(DiskAddress disk, UnaryOperator<DiskSettings> change);
 
+  /// @param disk null for the mode of the pool
+  IoMode.Setting ioMode(String pool, @Nullable String disk);
+
+  /// Applies when a server next opens the disk.
+  ///
+  /// @param disk null for the mode of the pool
+  void setIoMode(String pool, @Nullable String disk, IoMode mode);
+
   /// The attachment rows.
   Attachments attachments();
 

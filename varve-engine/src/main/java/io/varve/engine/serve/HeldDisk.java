@@ -23,6 +23,9 @@ public interface HeldDisk extends AutoCloseable {
   /// The disk as a guest sees it. It stays the same chain through snapshots and merges.
   Chain chain();
 
+  /// True if its mode is [IoMode#DIRECT], but the file system has refused that.
+  boolean lacksDirectIo();
+
   /// The layer that the disk writes to.
   Path file();
 

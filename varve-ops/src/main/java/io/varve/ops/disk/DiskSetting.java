@@ -11,6 +11,7 @@ import io.varve.engine.serve.DiskSettings;
 import io.varve.ops.Addresses;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
+import io.varve.ops.pool.IoModes;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -20,20 +21,26 @@ final class DiskSetting {
 
   static ServeSettings show(OperationContext context, DiskAddress disk) {
     DiskHost host = DiskHost.of(context.varve());
-    DiskSettings settings = host.settings(host.find(disk));
-    return new ServeSettings(settings.iops(), settings.bytesPerSecond());
+    DiskHost.Known known = host.find(disk);
+    DiskSettings settings = host.settings(known);
+    String pool = Objects.requireNonNull(known.address().pool());
+    return new ServeSettings(
+        settings.iops(), settings.bytesPerSecond(), IoModes.show(context, pool, disk.disk()));
   }
 
   static ConfiguredDisk set(SetDisk request, OperationContext context) {
     Long iops = request.iops();
     Long bandwidth = Fields.size("bandwidth", request.bandwidth());
-    if (iops == null && bandwidth == null) {
-      throw ApiException.usage("no setting was given", "give `iops` or `bandwidth`");
+    if (iops == null && bandwidth == null && request.ioMode() == null) {
+      throw ApiException.usage("no setting was given", "give `iops`, `bandwidth` or `ioMode`");
     }
     requireLimit("iops", iops, DiskSettings.MIN_IOPS, String.valueOf(DiskSettings.MIN_IOPS));
     requireLimit("bandwidth", bandwidth, DiskSettings.MIN_BYTES_PER_SECOND, "1M");
     DiskHost host = DiskHost.of(context.varve());
     DiskAddress disk = host.find(Addresses.disk(request.pool(), request.disk())).address();
+    String pool = Objects.requireNonNull(disk.pool());
+    IoModes.requireSupported(context, pool, request.ioMode());
+    IoModes.set(context, pool, disk.disk(), request.ioMode());
     host.changeSettings(
         disk,
         old ->

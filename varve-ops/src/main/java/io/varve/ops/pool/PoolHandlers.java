@@ -142,7 +142,8 @@ public final class PoolHandlers {
             space.unread(),
             space.waitingBytes(),
             varve.space().ofVmStates(request.pool())),
-        Reserves.result(reserve));
+        Reserves.result(reserve),
+        pool.problem() == null ? IoModes.show(context, request.pool(), null) : null);
   }
 
   private static ForgottenPool forget(ForgetPool request, OperationContext context) {

@@ -29,13 +29,14 @@ final class PoolSettings {
 
   static ConfiguredPool set(SetPool request, OperationContext context) {
     String pool = request.pool();
-    if (request.equals(new SetPool(pool, null, null, null, null, null, null, null))) {
+    if (request.equals(new SetPool(pool, null, null, null, null, null, null, null, null))) {
       throw ApiException.usage("nothing to set", "give a setting, for example `undeleteFor` 24h");
     }
     Pools pools = context.varve().pools();
     Duration undeleteFor = Fields.duration("undeleteFor", request.undeleteFor());
     StoreReserve reserve = request.reserve() == null ? null : reserve(request.reserve());
     CompactionPolicy policy = policy(request, pools.compaction(pool));
+    IoModes.requireSupported(context, pool, request.ioMode());
     PoolTakeover takeover = takeover(request, Takeovers.of(context.varve()));
     if (request.extendedL2() != null) {
       pools.setExtendedL2(pool, request.extendedL2() == Switch.ON);
@@ -43,6 +44,7 @@ final class PoolSettings {
     if (reserve != null) {
       pools.setReserve(pool, reserve);
     }
+    IoModes.set(context, pool, null, request.ioMode());
     PoolView after = pools.setCompaction(pool, policy);
     if (undeleteFor != null) {
       after = pools.setUndelete(pool, undeleteFor);
@@ -51,7 +53,8 @@ final class PoolSettings {
     return new ConfiguredPool(
         result,
         result.kind() == PoolKind.VIRTUAL ? Reserves.result(pools.reserve(pool)) : null,
-        takeover);
+        takeover,
+        IoModes.show(context, pool, null));
   }
 
   /// Stored first, because only a shared pool accepts it.

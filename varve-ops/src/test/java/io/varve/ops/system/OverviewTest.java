@@ -179,7 +179,8 @@ class OverviewTest {
 
   @Test
   void aChainAboveThePoolsLimitIsListed() {
-    bed.call(PoolOperations.SET, new SetPool("main", null, "2", null, null, null, null, null));
+    bed.call(
+        PoolOperations.SET, new SetPool("main", null, "2", null, null, null, null, null, null));
     snapshot("a");
     assertThat(attention()).isEmpty();
     snapshot("b");

@@ -39,6 +39,7 @@ public final class DiskMeter {
   private final LongAdder[] bytes = new LongAdder[requests.length];
   private final Histogram pauses = new Histogram(BOUNDS);
   private final LongAdder throttled = new LongAdder();
+  private volatile boolean directIo;
 
   /// The highest latency during the current snapshot; negative if none is being taken.
   private final AtomicLong longest = new AtomicLong(-1);
@@ -57,6 +58,15 @@ public final class DiskMeter {
     if (request != Request.FLUSH && longest.get() >= 0) {
       longest.accumulateAndGet(duration, (seen, now) -> seen < 0 ? seen : Math.max(seen, now));
     }
+  }
+
+  void opened(boolean direct) {
+    directIo = direct;
+  }
+
+  /// True if the disk bypassed the page cache when it was last opened.
+  public boolean directIo() {
+    return directIo;
   }
 
   void throttled(long nanos) {

@@ -167,6 +167,7 @@ final class OpenDisk {
       awaited.addAll(row.clients());
     }
     attachment = row;
+    meter.opened(held.chain().directIo());
     graceEnd = clock.instant().plus(RECONNECT_GRACE);
     opened =
         new Opened(

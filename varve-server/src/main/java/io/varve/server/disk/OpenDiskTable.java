@@ -104,6 +104,9 @@ final class OpenDiskTable {
   private HeldDisk open(DiskHost.Known known, DiskHost.Claim claim) {
     HeldDisk held = host.open(known.address(), claim);
     held.recoveryNotes().forEach(log);
+    if (held.lacksDirectIo()) {
+      log.accept(known.address() + " uses the page cache: its file system refuses direct I/O");
+    }
     Attachment row = held.attachment();
     if (row == null || held.recovery() != HeldDisk.Recovery.LOST) {
       return held;

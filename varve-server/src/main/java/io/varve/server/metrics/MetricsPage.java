@@ -105,16 +105,22 @@ public final class MetricsPage {
         (key, name) -> names.add(new Gauge.Sample(Map.of("disk", key, "name", name), 1)));
     List<Gauge.Sample> layers = new ArrayList<>();
     List<Gauge.Sample> clients = new ArrayList<>();
+    List<Gauge.Sample> direct = new ArrayList<>();
+    Map<String, DiskMeter> meters = served.meters();
     for (ServingWriter.Export open : served.openDisks()) {
       String key = open.disk().device();
       if (visible.containsKey(key)) {
         layers.add(new Gauge.Sample(Map.of("disk", key), open.layers()));
         clients.add(new Gauge.Sample(Map.of("disk", key), open.clients()));
+        DiskMeter meter = meters.get(key);
+        direct.add(
+            new Gauge.Sample(Map.of("disk", key), meter != null && meter.directIo() ? 1 : 0));
       }
     }
     return List.of(
         new Gauge("varve_disk_info", "A disk that is attached, or has had a client.", names),
         new Gauge("varve_disk_chain_depth", "Layers of an open disk.", layers),
+        new Gauge("varve_disk_direct_io", "1 if an open disk bypasses the page cache.", direct),
         new Gauge("varve_disk_clients", "Connections to an open disk.", clients));
   }
 

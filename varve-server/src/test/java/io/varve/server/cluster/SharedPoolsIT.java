@@ -30,7 +30,10 @@ import io.varve.api.job.JobState;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.metrics.ReadMetrics;
 import io.varve.api.pool.CreatePool;
+import io.varve.api.pool.IoMode;
+import io.varve.api.pool.IoModeSetting;
 import io.varve.api.pool.PoolOperations;
+import io.varve.api.pool.PoolRequest;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.SetSchedule;
@@ -181,6 +184,8 @@ class SharedPoolsIT {
         "pool-exists",
         "Mount its file system");
     assertThat(folder.resolve("unmounted")).doesNotExist();
+    assertThat(h2.call(PoolOperations.SHOW, new PoolRequest("main")).ioMode())
+        .isEqualTo(new IoModeSetting(IoMode.DEFAULT, IoMode.DIRECT));
 
     h1.varve().disks().create("main", "a", DiskSpec.of(8 * MIB));
     refused(

@@ -46,6 +46,7 @@ public final class OpenChain implements FrozenSource {
   private @Nullable FrozenMap known;
   private boolean taken;
   private boolean growing;
+  private boolean directIo;
   private @Nullable UUID redoDisk;
 
   public OpenChain(Context context, PoolSite site, LayerRow top) {
@@ -57,6 +58,11 @@ public final class OpenChain implements FrozenSource {
   /// The chain will get many layers while it is open: files and memory are bound from the start.
   OpenChain growing() {
     growing = true;
+    return this;
+  }
+
+  OpenChain withDirectIo(boolean direct) {
+    directIo = direct;
     return this;
   }
 
@@ -78,6 +84,7 @@ public final class OpenChain implements FrozenSource {
             .withMaxDepth(Layers.MAX_DEPTH)
             .withWrap(storage -> wrap.apply(Fence.confirmOpened(storage)))
             .withCacheBytes(cacheBytes())
+            .withDirectIo(directIo)
             .withFrozenSource(this);
     try {
       Chain chain =
@@ -128,7 +135,8 @@ public final class OpenChain implements FrozenSource {
 
   private long cacheBytes() {
     if (bound()) {
-      return CACHE_OF_MAPPED;
+      // With direct I/O, the page cache does not catch the misses.
+      return directIo ? CACHE_MOST : CACHE_OF_MAPPED;
     }
     int depth = context.read(tx -> depth(tx, top));
     return Math.clamp(CACHE_ALL_LAYERS / depth, CACHE_LEAST, CACHE_MOST);

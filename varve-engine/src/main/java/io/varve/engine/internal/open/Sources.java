@@ -34,10 +34,25 @@ import org.jspecify.annotations.Nullable;
 public final class Sources {
   private final Context context;
   private final OpenSessions sessions;
+  private final boolean directIo;
 
   public Sources(Context context, OpenSessions sessions) {
+    this(context, sessions, false);
+  }
+
+  private Sources(Context context, OpenSessions sessions, boolean directIo) {
     this.context = context;
     this.sessions = sessions;
+    this.directIo = directIo;
+  }
+
+  /// The same, for chains that bypass the page cache or not.
+  public Sources withDirectIo(boolean direct) {
+    return new Sources(context, sessions, direct);
+  }
+
+  private OpenChain chainOf(Resolver.Found found, LayerRow top) {
+    return new OpenChain(context, found.site(), top).withDirectIo(directIo);
   }
 
   /// An open chain.
@@ -108,15 +123,14 @@ public final class Sources {
   /// Opens a disk for writing that will get many layers while it is open.
   public Opened openToGrow(Resolver.Found found) throws IOException {
     LayerRow active = Layers.active(context, found.disk());
-    OpenChain opening =
-        new OpenChain(context, found.site(), active).growing().withRedoLog(found.disk().id());
+    OpenChain opening = chainOf(found, active).growing().withRedoLog(found.disk().id());
     return whole(found, active, opening, true, UnaryOperator.identity());
   }
 
   private Opened whole(
       Resolver.Found found, LayerRow layer, boolean writable, UnaryOperator<Storage> wrap)
       throws IOException {
-    return whole(found, layer, new OpenChain(context, found.site(), layer), writable, wrap);
+    return whole(found, layer, chainOf(found, layer), writable, wrap);
   }
 
   private Opened whole(
@@ -161,7 +175,7 @@ public final class Sources {
     LayerRow active = Layers.active(context, found.disk());
     Chain chain;
     try {
-      chain = new OpenChain(context, found.site(), active).open(false, wrap);
+      chain = chainOf(found, active).open(false, wrap);
     } catch (ImageInUseException e) {
       // Of a snapshot that is not there, its VM is not in the way.
       try (Qcow2Layer beside = LayerFiles.openToLook(found.site().file(active))) {

@@ -6,10 +6,12 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.attach.DiskSettingsRow;
+import io.varve.engine.internal.attach.IoModeRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -18,6 +20,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.DiskSettings;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.serve.IoMode;
 import io.varve.engine.serve.ServerEndpoint;
 import io.varve.image.qcow2.RedoLogs;
 import java.io.IOException;
@@ -123,7 +126,7 @@ final class DiskHostImpl implements DiskHost {
   private HeldDiskImpl attach(Resolver.Found found, Claim claim) throws IOException {
     AttachmentStore.Claimed claimed = store.claim(found, claim);
     try {
-      Sources.Opened opened = parts.sources().openToGrow(found);
+      Sources.Opened opened = sources(found).openToGrow(found);
       return new HeldDiskImpl(parts.context(), found, opened, claimed, () -> {});
     } catch (IOException | RuntimeException e) {
       if (claimed.created()) {
@@ -134,9 +137,36 @@ final class DiskHostImpl implements DiskHost {
   }
 
   private HeldDiskImpl openSnapshot(Resolver.Found found, DiskAddress source) throws IOException {
-    Sources.Opened opened = parts.sources().open(found, source, false, UnaryOperator.identity());
+    Sources.Opened opened = sources(found).open(found, source, false, UnaryOperator.identity());
     return new HeldDiskImpl(
         parts.context(), found, opened, null, () -> jobs.readerLeft(found.disk().family()));
+  }
+
+  private Sources sources(Resolver.Found found) {
+    IoMode.Setting mode = IoModeRow.of(parts.context(), found.site().row().id(), found.disk().id());
+    return parts.sources().withDirectIo(mode.effective() == IoMode.DIRECT);
+  }
+
+  @Override
+  public IoMode.Setting ioMode(String pool, @Nullable String disk) {
+    return Problems.guard(() ->
+        IoModeRow.of(parts.context(), parts.resolver().pool(pool).row().id(), idOf(pool, disk)));
+  }
+
+  @Override
+  public void setIoMode(String pool, @Nullable String disk, IoMode mode) {
+    Problems.guard(() -> {
+      PoolSite site = parts.resolver().pool(pool);
+      parts.context().requireCurrent(site);
+      IoModeRow.set(parts.context(), site.row().id(), idOf(pool, disk), mode);
+      return true;
+    });
+  }
+
+  private @Nullable UUID idOf(String pool, @Nullable String disk) {
+    return disk == null
+        ? null
+        : parts.resolver().disk(new DiskAddress(pool, disk, null)).disk().id();
   }
 
   @Override

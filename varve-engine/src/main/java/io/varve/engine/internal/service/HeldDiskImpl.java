@@ -3,6 +3,7 @@ package io.varve.engine.internal.service;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.attach.AttachmentStore;
+import io.varve.engine.internal.attach.IoModeRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -10,6 +11,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.serve.IoMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.NextLayer;
 import java.io.IOException;
@@ -100,6 +102,12 @@ final class HeldDiskImpl implements HeldDisk {
   @Override
   public Chain chain() {
     return opened.chain();
+  }
+
+  @Override
+  public boolean lacksDirectIo() {
+    return !chain().directIo()
+        && IoModeRow.of(context, found.site().row().id(), disk()).effective() == IoMode.DIRECT;
   }
 
   @Override
