@@ -11,6 +11,8 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.FileSystemKind;
 import io.varve.image.storage.LockMode;
+import io.varve.nbd.ClientOptions;
+import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -87,7 +89,8 @@ class IoModeIT {
       try (FileStorage file = FileStorage.open(frozen, FileAccess.READ_ONLY, LockMode.NONE)) {
         file.dropCache();
       }
-      try (NbdClient client = bed.connect("p/a@s")) {
+      try (NbdClient client =
+          NbdClient.open(NbdAddress.parse(bed.uri("p/a@s")), ClientOptions.readOnly())) {
         client.read(0, ByteBuffer.allocate(DATA));
       }
       assertThat(cachedBytes(frozen)).isLessThan(DATA / 8);
