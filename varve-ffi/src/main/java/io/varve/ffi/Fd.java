@@ -52,11 +52,15 @@ public final class Fd extends FdGuard implements Closeable {
 
   private final int number;
 
+  /// The descriptor for reads: the same, unless [#readDirectly] has opened a second one.
+  private volatile int readNumber;
+
   /// Set once anything was locked through this descriptor.
   private volatile boolean locked;
 
   private Fd(int number) {
     this.number = number;
+    this.readNumber = number;
   }
 
   /// Opens `path` for reading, and as the flags say. A new file gets `mode`, cut by the umask.
@@ -126,7 +130,7 @@ public final class Fd extends FdGuard implements Closeable {
   private int retryPread(long address, int count, long position) throws SystemCallException {
     long result;
     do {
-      result = Kernel.pread(number, address, count, position);
+      result = Kernel.pread(readNumber, address, count, position);
     } while (result == EINTR);
     return checked("pread", result);
   }
@@ -199,7 +203,7 @@ public final class Fd extends FdGuard implements Closeable {
     try {
       long result;
       do {
-        result = Kernel.preadv(number, iovecs, target.count(), position, flags);
+        result = Kernel.preadv(readNumber, iovecs, target.count(), position, flags);
       } while (result == EINTR);
       return result == EAGAIN && flags != 0 ? 0 : checked("preadv", result);
     } finally {
@@ -258,6 +262,23 @@ public final class Fd extends FdGuard implements Closeable {
     }
   }
 
+  /// Opens the file again with `O_DIRECT`, for all later reads. A FUSE server sees that flag only
+  /// at the open, so [#enableDirect] does not have this effect. See [PageCache].
+  synchronized void readDirectly() throws IOException {
+    enter();
+    try {
+      if (!readsDirectly()) {
+        readNumber = open(Path.of("/proc/self/fd/" + number), 0, OpenFlag.DIRECT).number;
+      }
+    } finally {
+      leave();
+    }
+  }
+
+  boolean readsDirectly() {
+    return readNumber != number;
+  }
+
   /// Clears `O_NONBLOCK`, with which io_uring fails a transfer that has to wait.
   public void setBlocking() throws IOException {
     long flags = call("fcntl", fd -> Kernel.fcntl(fd, F_GETFL, 0));
@@ -269,12 +290,12 @@ public final class Fd extends FdGuard implements Closeable {
   }
 
   /// Returns the descriptor's number, and keeps [#close()] waiting until [#release()].
-  public int retain() throws ClosedChannelException {
+  public int retain(boolean toWrite) throws ClosedChannelException {
     enter();
-    return number;
+    return toWrite ? number : readNumber;
   }
 
-  /// Ends one [#retain()].
+  /// Ends one [#retain].
   public void release() {
     leave();
   }
@@ -418,17 +439,20 @@ public final class Fd extends FdGuard implements Closeable {
       throws IOException {
     return withBoth(
         from,
-        other -> {
+        _ -> {
           Scratch scratch = Scratch.get();
           scratch.struct().putLong(0, fromPosition).putLong(8, position);
           long positions = scratch.structAddress();
-          return Kernel.copyFileRange(other, positions, number, positions + 8, length);
+          return Kernel.copyFileRange(from.readNumber, positions, number, positions + 8, length);
         },
         "copy_file_range");
   }
 
   /// Tells the kernel what reads to expect; length 0 means to the end.
   public void advise(Advice advice, long position, long length) throws IOException {
+    if (advice == Advice.WILL_NEED && readsDirectly()) {
+      return;
+    }
     call("posix_fadvise", fd -> Kernel.posixFadvise(fd, position, length, advice.number()));
   }
 
@@ -458,6 +482,10 @@ public final class Fd extends FdGuard implements Closeable {
         // A process that is being started just now has the description too, until its exec: the
         // locks would outlive the close.
         FileLocks.dropAll(number);
+      }
+      if (readsDirectly()) {
+        // Nothing was written through it, so it has no error to report.
+        Kernel.close(readNumber);
       }
       long result = Kernel.close(number);
       if (result < 0 && result != EINTR) {

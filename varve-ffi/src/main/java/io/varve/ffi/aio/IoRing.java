@@ -191,7 +191,7 @@ public final class IoRing implements AutoCloseable {
     vector.describe(iovecs, first);
     int fd;
     try {
-      fd = file.retain();
+      fd = file.retain(write);
     } catch (ClosedChannelException _) {
       callback.done(-Errno.EBADF.number());
       return;

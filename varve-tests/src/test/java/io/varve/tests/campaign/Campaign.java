@@ -43,6 +43,9 @@ final class Campaign {
 
   private static final List<String> DISKS = List.of("a", "b", "c");
 
+  /// Arguments of `qemu-io` for a range beyond the writers' blocks.
+  private static final String MARK = "-q -P 7 7M 4k";
+
   private final Hosts hosts;
   private final Seed seed;
   private final RandomGenerator random;
@@ -123,11 +126,19 @@ final class Campaign {
     hosts.post(2, snapshots, "{'name':'gold'}");
     hosts.post(3, snapshots + "/gold/clones", "{'name':'a'}");
     hosts.post(1, snapshots + "/gold/clones", "{'name':'b'}");
+    // ceph-fuse leaves its own cache stale when a program on the same host writes with O_DIRECT.
+    String file = hosts.read(3, "/pools/main/disks/c").path("file").asString();
+    hosts
+        .shell(3, "cat %s >/dev/null && qemu-io -t none -c 'write %s' %1$s".formatted(file, MARK))
+        .ok();
     for (int host : Hosts.ALL) {
       Workload workload = new Workload(hosts, DISKS.get(host - 1));
       workloads.add(workload);
       workload.start(host);
     }
+    hosts
+        .shell(3, "qemu-io -r -c 'read %s' --image-opts %s".formatted(MARK, Writer.options("c")))
+        .ok();
     new ForwardingCost(hosts, "c", 3).measure(Integer.getInteger("varve.samples", 0));
     if (guest != null) {
       guest.start();

@@ -14,6 +14,7 @@ import io.varve.image.storage.FileKey;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Objects;
@@ -29,6 +30,7 @@ final class LogFile implements Closeable {
   private static final long RESERVE = 1 << 20;
 
   private static final long MAX_LENGTH = 1 << 27;
+  private static final int MAX_RETRIES = 10;
 
   private final Path path;
   private final Fd fd;
@@ -130,6 +132,16 @@ final class LogFile implements Closeable {
     try {
       PageCache.revalidate(fd, Objects.requireNonNull(stat));
       fd.pread(from, bytes);
+      // A FUSE client may end a read at an outdated size. Missing bytes would pass for a torn
+      // transaction, which the next writer truncates.
+      for (int retries = 0;
+          bytes.hasRemaining() && fd.stat().size() > from + bytes.position();
+          retries++) {
+        if (retries == MAX_RETRIES) {
+          throw new FileSystemException(path.toString(), null, "reads end before the file does");
+        }
+        fd.pread(from + bytes.position(), bytes);
+      }
     } catch (SystemCallException e) {
       throw failure(path, "read", e);
     }
