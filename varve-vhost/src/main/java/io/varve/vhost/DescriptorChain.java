@@ -150,18 +150,26 @@ final class DescriptorChain {
     return Arrays.copyOf(found, parts);
   }
 
-  /// Fills `target` from its start with the bytes at a position. Returns false if they are not all
-  /// readable.
-  boolean copy(long from, ByteBuffer target) {
-    ByteBuffer[] parts =
-        from + target.capacity() <= readable ? buffers(from, target.capacity()) : null;
+  /// Reads two 64-bit values at a position into `fields`. Returns false if they are not readable.
+  boolean readFields(long from, long[] fields) {
+    long end = from + 2 * Long.BYTES;
+    if (end > readable) {
+      return false;
+    }
+    GuestMemory.Region region = memory.find(addresses[0]);
+    if (region != null && end <= Math.min(lengths[0], region.remaining(addresses[0]))) {
+      long offset = addresses[0] - region.guest() + from;
+      fields[0] = region.bytes().getLong(offset);
+      fields[1] = region.bytes().getLong(offset + Long.BYTES);
+      return true;
+    }
+    ByteBuffer[] parts = buffers(from, 2 * Long.BYTES);
     if (parts == null) {
       return false;
     }
-    target.clear();
-    for (ByteBuffer part : parts) {
-      target.put(part);
-    }
+    ByteBuffer joined = MessageChannel.allocate(2 * Long.BYTES);
+    Arrays.stream(parts).forEach(joined::put);
+    joined.flip().asLongBuffer().get(fields);
     return true;
   }
 }

@@ -25,7 +25,7 @@ final class RequestDecoder {
   private static final BlockRequest UNKNOWN = new BlockRequest.Answered(BlockRequest.UNSUPPORTED);
 
   private final BlockDevice device;
-  private final ByteBuffer fields = MessageChannel.allocate(HEADER_BYTES);
+  private final long[] fields = new long[2];
 
   RequestDecoder(BlockDevice device) {
     this.device = device;
@@ -33,11 +33,11 @@ final class RequestDecoder {
 
   /// @param chain has at least one writable byte, for the status
   BlockRequest decode(DescriptorChain chain) {
-    if (!chain.copy(0, fields)) {
+    if (!chain.readFields(0, fields)) {
       return INVALID;
     }
-    int type = fields.getInt(0);
-    long sector = fields.getLong(Long.BYTES);
+    int type = (int) fields[0];
+    long sector = fields[1];
     long sent = chain.readable() - HEADER_BYTES;
     long wanted = chain.writable() - 1;
     return switch (type) {
@@ -82,12 +82,12 @@ final class RequestDecoder {
   }
 
   private BlockRequest range(DescriptorChain chain, int type) {
-    if (!chain.copy(HEADER_BYTES, fields)) {
+    if (!chain.readFields(HEADER_BYTES, fields)) {
       return INVALID;
     }
-    long sector = fields.getLong(0);
-    long length = Integer.toUnsignedLong(fields.getInt(8)) * BlockConfig.SECTOR;
-    int flags = fields.getInt(12);
+    long sector = fields[0];
+    long length = Integer.toUnsignedLong((int) fields[1]) * BlockConfig.SECTOR;
+    int flags = (int) (fields[1] >>> Integer.SIZE);
     if ((flags & ~(type == DISCARD ? 0 : UNMAP)) != 0) {
       return UNKNOWN;
     }

@@ -11,10 +11,10 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT_UNALIGNED;
 import io.varve.ffi.SystemCallException;
 import io.varve.ffi.kernel.IpcCalls;
 import io.varve.ffi.kernel.Kernel;
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 
 /// A range of a mapped [MemoryFile] that another process may change at any time. Values are
 /// little-endian, and offsets are checked.
@@ -22,20 +22,37 @@ import java.nio.ByteBuffer;
 /// **Faults.** Unless it [#isSealed], the file may be truncated beneath the mapping. The JVM then
 /// skips the access and throws an [InternalError] a little later; see [#checkFaults].
 ///
-/// **Threads.** Any. After [#close], accesses from Java throw [IllegalStateException], but no
-/// system call may still be using one of its buffers.
+/// **Threads.** Any. Before [#close], all other threads must have finished with it, and with the
+/// buffers that it has returned: these do not notice that the memory is gone.
 public final class SharedMemory implements AutoCloseable {
   private static final VarHandle SHORT = JAVA_SHORT.varHandle();
   private static final VarHandle INT = JAVA_INT.varHandle();
 
-  private final Arena arena;
-  private final MemorySegment bytes;
-  private final boolean sealed;
+  /// All accesses go through this constant, which the compiler reduces to plain loads and stores
+  /// even without type profiles. A segment for each mapping would cost several virtual calls each.
+  private static final MemorySegment ALL = MemorySegment.NULL.reinterpret(Long.MAX_VALUE);
 
-  private SharedMemory(Arena arena, MemorySegment bytes, boolean sealed) {
-    this.arena = arena;
-    this.bytes = bytes;
-    this.sealed = sealed;
+  private final Mapping mapping;
+  private final long address;
+  private final long size;
+
+  private static final class Mapping {
+    final long start;
+    final long length;
+    final boolean sealed;
+    boolean closed;
+
+    Mapping(long start, long length, boolean sealed) {
+      this.start = start;
+      this.length = length;
+      this.sealed = sealed;
+    }
+  }
+
+  private SharedMemory(Mapping mapping, long address, long size) {
+    this.mapping = mapping;
+    this.address = address;
+    this.size = size;
   }
 
   static SharedMemory map(int fd, long offset, long length, long page, boolean sealed)
@@ -47,11 +64,14 @@ public final class SharedMemory implements AutoCloseable {
       throw new SystemCallException("mmap", (int) -start);
     }
     IpcCalls.madviseNoDump(start, mapped);
-    Arena arena = Arena.ofShared();
-    MemorySegment bytes =
-        MemorySegment.ofAddress(start + skipped)
-            .reinterpret(length, arena, _ -> Kernel.munmap(start, mapped));
-    return new SharedMemory(arena, bytes, sealed);
+    return new SharedMemory(new Mapping(start, mapped, sealed), start + skipped, length);
+  }
+
+  private long locate(long offset, long length) {
+    if (mapping.closed) {
+      throw new IllegalStateException("the memory is unmapped");
+    }
+    return address + Objects.checkFromIndexSize(offset, length, size);
   }
 
   /// Throws the [InternalError] of an earlier access by this thread now, so that it cannot surface
@@ -62,84 +82,87 @@ public final class SharedMemory implements AutoCloseable {
   }
 
   public long size() {
-    return bytes.byteSize();
+    return size;
   }
 
   /// True if no access can fault: the file cannot shrink, and needs no reserved huge pages.
   public boolean isSealed() {
-    return sealed;
+    return mapping.sealed;
   }
 
   /// A view of a part. It is unmapped together with the whole.
   public SharedMemory slice(long offset, long length) {
-    return new SharedMemory(arena, bytes.asSlice(offset, length), sealed);
+    return new SharedMemory(mapping, locate(offset, length), length);
   }
 
   /// @param alignment a power of two
   public boolean isAligned(int alignment) {
-    return (bytes.address() & (alignment - 1)) == 0;
+    return (address & (alignment - 1)) == 0;
   }
 
   /// A direct buffer over a part.
   public ByteBuffer buffer(long offset, int length) {
-    return bytes.asSlice(offset, length).asByteBuffer();
+    return ALL.asSlice(locate(offset, length), length).asByteBuffer();
   }
 
   public int getUnsignedByte(long offset) {
-    return Byte.toUnsignedInt(bytes.get(JAVA_BYTE, offset));
+    return Byte.toUnsignedInt(ALL.get(JAVA_BYTE, locate(offset, Byte.BYTES)));
   }
 
   public void putByte(long offset, int value) {
-    bytes.set(JAVA_BYTE, offset, (byte) value);
+    ALL.set(JAVA_BYTE, locate(offset, Byte.BYTES), (byte) value);
   }
 
   public int getUnsignedShort(long offset) {
-    return Short.toUnsignedInt(bytes.get(JAVA_SHORT_UNALIGNED, offset));
+    return Short.toUnsignedInt(ALL.get(JAVA_SHORT_UNALIGNED, locate(offset, Short.BYTES)));
   }
 
   public void putShort(long offset, int value) {
-    bytes.set(JAVA_SHORT_UNALIGNED, offset, (short) value);
+    ALL.set(JAVA_SHORT_UNALIGNED, locate(offset, Short.BYTES), (short) value);
   }
 
   /// An atomic read of an aligned value, ordered before later accesses.
   public int getUnsignedShortAcquire(long offset) {
-    return Short.toUnsignedInt((short) SHORT.getAcquire(bytes, offset));
+    return Short.toUnsignedInt((short) SHORT.getAcquire(ALL, locate(offset, Short.BYTES)));
   }
 
   /// An atomic write of an aligned value, ordered after earlier accesses.
   public void putShortRelease(long offset, int value) {
-    SHORT.setRelease(bytes, offset, (short) value);
+    SHORT.setRelease(ALL, locate(offset, Short.BYTES), (short) value);
   }
 
   public int getInt(long offset) {
-    return bytes.get(JAVA_INT_UNALIGNED, offset);
+    return ALL.get(JAVA_INT_UNALIGNED, locate(offset, Integer.BYTES));
   }
 
   public void putInt(long offset, int value) {
-    bytes.set(JAVA_INT_UNALIGNED, offset, value);
+    ALL.set(JAVA_INT_UNALIGNED, locate(offset, Integer.BYTES), value);
   }
 
   public long getLong(long offset) {
-    return bytes.get(JAVA_LONG_UNALIGNED, offset);
+    return ALL.get(JAVA_LONG_UNALIGNED, locate(offset, Long.BYTES));
   }
 
   public void putLong(long offset, long value) {
-    bytes.set(JAVA_LONG_UNALIGNED, offset, value);
+    ALL.set(JAVA_LONG_UNALIGNED, locate(offset, Long.BYTES), value);
   }
 
   /// Atomically sets bits of an aligned 32-bit word.
   ///
   /// @throws IllegalStateException unless it [#isSealed]: the JVM does not survive a fault here
   public void setBits(long offset, int bits) {
-    if (!sealed) {
+    if (!mapping.sealed) {
       throw new IllegalStateException("atomic updates need sealed memory");
     }
-    int _ = (int) INT.getAndBitwiseOr(bytes, offset, bits);
+    int _ = (int) INT.getAndBitwiseOr(ALL, locate(offset, Integer.BYTES), bits);
   }
 
-  /// Unmaps the whole mapping. Call it once.
+  /// Unmaps the whole mapping. Idempotent.
   @Override
   public void close() {
-    arena.close();
+    if (!mapping.closed) {
+      mapping.closed = true;
+      Kernel.munmap(mapping.start, mapping.length);
+    }
   }
 }
