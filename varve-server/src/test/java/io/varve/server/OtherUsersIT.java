@@ -59,6 +59,9 @@ class OtherUsersIT {
         String uri = "nbd+unix:///p/a?socket=" + server.socket();
         assertThat(as(GROUP, "qemu-img", "info", uri).exit()).isZero();
         assertThat(as("nogroup", "qemu-img", "info", uri).exit()).isNotZero();
+        String vhost = String.valueOf(server.exports().attach("a").vhostSocket());
+        assertThat(as(GROUP, "test", "-w", vhost).exit()).isZero();
+        assertThat(as("nogroup", "test", "-w", vhost).exit()).isNotZero();
       }
     }
   }

@@ -20,11 +20,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve serve`: runs the NBD and API server.
+/// `varve serve`: runs the disk and API server.
 @Command(
     name = "serve",
     description = {
-      "Serves disks to VMs over NBD, and the HTTP API.",
+      "Serves disks to VMs over NBD and vhost-user-blk, and the HTTP API.",
       "Runs until it is stopped. Without --https it listens only on Unix sockets. Reads stay fast",
       "on long backing chains. All other commands keep working, also on disks that a VM has open.",
       "",
