@@ -6,6 +6,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.export.ExportOperations;
+import io.varve.api.export.ListOpenDisks;
+import io.varve.api.export.OpenDisks;
 import io.varve.api.migration.FinishMigration;
 import io.varve.api.migration.MigrateVm;
 import io.varve.api.migration.MigrationOperations;
@@ -75,7 +78,8 @@ class VhostGuestIT {
       } finally {
         guest.close();
       }
-      ClusterBed.await("the disk is closed", () -> bed.h2.server().disks().openDisks().isEmpty());
+      ClusterBed.await(
+          "the disk is closed", () -> Attachments.of(bed.h2.varve()).list(at("a")).isEmpty());
       assertThat(QemuTools.require().check(bed.h2.varve().disks().path(at("a"))).corruptions())
           .isZero();
     }
@@ -148,7 +152,9 @@ class VhostGuestIT {
   }
 
   private static int depth(Node host) {
-    return host.server().disks().openDisks().stream().mapToInt(disk -> disk.layers()).sum();
+    return host.call(ExportOperations.LIST_OPEN, new ListOpenDisks()).disks().stream()
+        .mapToInt(OpenDisks.Disk::layers)
+        .sum();
   }
 
   private void migrate(MigrationBed bed) throws IOException {
