@@ -11,4 +11,6 @@ public record PreparedMigration(
     @Doc("The NBD socket on the target.") String socket,
     @Doc("The names of the exports at that socket.") List<String> exports,
     @Doc("For each other disk, the file that the target's QEMU must open.")
-        Map<String, String> files) {}
+        Map<String, String> files,
+    @Doc("For each disk that the guest has over vhost-user-blk, its socket on the target.")
+        Map<String, String> vhostSockets) {}

@@ -29,7 +29,7 @@ record AttachText(AttachedDisk result) {
 
   /// Without `--vm`.
   List<String> settings() {
-    return result.protocol().equals(VhostSockets.PROTOCOL)
+    return isVhost()
         ? Stream.concat(settings(result.socket()).stream(), SHARED_MEMORY.lines()).toList()
         : settings(result.uri());
   }
@@ -49,8 +49,13 @@ record AttachText(AttachedDisk result) {
   }
 
   private String has() {
-    return "VM %s has %s from the server, as %s"
-        .formatted(result.vm(), result.disk(), result.device());
+    return "VM %s has %s from the server%s, as %s"
+        .formatted(
+            result.vm(), result.disk(), isVhost() ? " over vhost-user-blk" : "", result.device());
+  }
+
+  private boolean isVhost() {
+    return result.protocol().equals(VhostSockets.PROTOCOL);
   }
 
   /// With `--vm`.
@@ -59,8 +64,9 @@ record AttachText(AttachedDisk result) {
     return result.hotPluggable()
         ? List.of(
             line,
-            "  to hot-plug it now: varve attach %s --vm %s --live"
-                .formatted(ShellWord.of(result.disk()), ShellWord.of(vm)))
+            "  to hot-plug it now: varve attach %s --vm %s%s --live"
+                .formatted(
+                    ShellWord.of(result.disk()), ShellWord.of(vm), isVhost() ? " --vhost" : ""))
         : List.of(line);
   }
 

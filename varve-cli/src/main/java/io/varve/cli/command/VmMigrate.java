@@ -170,9 +170,13 @@ final class VmMigrate extends Action {
     lines.add(
         "vm %s: ready to migrate from %s to %s"
             .formatted(name, migration.source(), migration.target()));
-    prepared
-        .exports()
-        .forEach(disk -> lines.add("  %s: NBD export at %s".formatted(disk, prepared.socket())));
+    for (String disk : prepared.exports()) {
+      String vhost = prepared.vhostSockets().get(disk);
+      lines.add(
+          vhost == null
+              ? "  %s: NBD export at %s".formatted(disk, prepared.socket())
+              : "  %s: vhost-user socket %s".formatted(disk, vhost));
+    }
     prepared.files().forEach((disk, file) -> lines.add("  %s: %s".formatted(disk, file)));
     lines.add("  when the guest has arrived: varve vm migrate " + name + " --finish");
     return lines;

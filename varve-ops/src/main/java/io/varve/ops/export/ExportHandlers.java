@@ -22,6 +22,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.dispatch.Authorization;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -106,10 +107,7 @@ public final class ExportHandlers {
           "`vm` takes a disk, not a snapshot", "omit `vm` and use the printed options");
     }
     requireVm(request.live(), vm);
-    if (vm != null && request.vhost()) {
-      throw ApiException.usage(
-          "`vhost` does not work with `vm`", "omit `vm` and use the printed options");
-    }
+
     DiskHost host = DiskHost.of(context.varve());
     ExportControl server = host.exports();
     // Resolved here, where only the caller's pools are visible.
@@ -124,8 +122,12 @@ public final class ExportHandlers {
     ExportControl.Export export = server.attach(disk);
     try {
       VhostSettings vhost = request.vhost() ? VhostSettings.of(export) : null;
+      Path socket = vhost == null ? export.socket() : vhost.socket();
       return result(
-          export, vhost, vm, vm == null ? Change.NONE : change(host, vm, export, request.live()));
+          export,
+          vhost,
+          vm,
+          vm == null ? Change.NONE : change(host, vm, export, socket, request.live()));
     } catch (VarveException e) {
       if (!existed) {
         undo(server, disk, e);
@@ -159,13 +161,13 @@ public final class ExportHandlers {
   }
 
   private static Change change(
-      DiskHost host, String vm, ExportControl.Export export, boolean live) {
+      DiskHost host, String vm, ExportControl.Export export, Path socket, boolean live) {
     DiskAddress disk = DiskAddress.parse(export.disk());
     if (live) {
-      DiskHost.Given given = host.give(vm, disk, export.socket());
+      DiskHost.Given given = host.give(vm, disk, socket);
       return new Change(given.device(), given.now(), given.why(), given.cure(), false, false);
     }
-    DiskHost.Defined defined = host.define(vm, disk, export.socket(), true);
+    DiskHost.Defined defined = host.define(vm, disk, socket, true);
     return new Change(defined.device(), false, null, null, defined.running(), defined.free());
   }
 

@@ -10,6 +10,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneOutcome;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.clone.CloneNames;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -56,15 +58,21 @@ final class VmCloning {
   private static boolean serve(
       VmCloneOutcome clone, OperationContext context, List<String> warnings) {
     boolean all = true;
-    for (String disk : clone.served().keySet()) {
+    for (Map.Entry<String, String> served : clone.served().entrySet()) {
+      String disk = served.getKey();
+      boolean vhost = served.getValue().equals(VhostSockets.PROTOCOL);
       try {
-        ExportHandlers.attach(new AttachDisk(disk, clone.name(), false, false), context);
+        ExportHandlers.attach(new AttachDisk(disk, clone.name(), false, vhost), context);
       } catch (IOException | VarveException | ApiException e) {
         all = false;
         warnings.add(
-            "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s"
+            "The clone opens the file of %s itself: %s. To serve it: varve attach %s --vm %s%s"
                 .formatted(
-                    disk, Problems.of(e).detail(), ShellWord.of(disk), ShellWord.of(clone.name())));
+                    disk,
+                    Problems.of(e).detail(),
+                    ShellWord.of(disk),
+                    ShellWord.of(clone.name()),
+                    vhost ? " --vhost" : ""));
       }
     }
     return all;

@@ -182,7 +182,8 @@ public final class MigrationService {
         MigrationResults.of(begun.migration()),
         begun.target().socket(),
         begun.migration().servedDisks().stream().map(disk -> disk.address().toString()).toList(),
-        begun.target().files());
+        begun.target().files(),
+        source.vhostSockets(begun));
   }
 
   private Migration inProgress(String vm, OperationContext context) {

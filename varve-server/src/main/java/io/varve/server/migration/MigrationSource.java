@@ -17,6 +17,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
@@ -29,6 +30,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -98,6 +100,19 @@ final class MigrationSource {
       }
       throw e;
     }
+  }
+
+  /// The target's sockets for the disks that the guest has over vhost-user-blk.
+  Map<String, String> vhostSockets(Begun begun) {
+    Path nbd = Path.of(begun.target().socket());
+    Map<String, String> sockets = new TreeMap<>();
+    for (Migration.Disk disk : begun.migration().servedDisks()) {
+      if (Attachments.of(parts.varve()).list(disk.address()).stream()
+          .anyMatch(row -> !row.isRevoked() && row.protocol().equals(VhostSockets.PROTOCOL))) {
+        sockets.put(disk.address().toString(), VhostSockets.path(nbd, disk.address()).toString());
+      }
+    }
+    return sockets;
   }
 
   private static boolean isRepetition(

@@ -62,6 +62,8 @@ final class MigrationTarget {
         parts.disks().exports().add(export.toString());
       }
     }
+    // The source offers again once it has begun the migration.
+    parts.disks().exports().syncSockets();
     Map<String, String> located = new TreeMap<>();
     for (int i = 0; i < files.size(); i++) {
       located.put(offer.files().get(i), paths.get(i).toString());

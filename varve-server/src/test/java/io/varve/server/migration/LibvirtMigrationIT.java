@@ -72,6 +72,7 @@ class LibvirtMigrationIT {
       bed = hosts;
       admitQemu();
       firmwareStateArrives();
+      overVhost();
       boot();
       aFailureLeavesTheGuestWhereItWas();
       byVarve();
@@ -211,6 +212,25 @@ class LibvirtMigrationIT {
     }
     assertThat(bed.h2.varve().schedules().list())
         .anyMatch(view -> view.schedule().subject().equals(schedule.subject()));
+  }
+
+  private void overVhost() throws IOException {
+    first.define("vhost", createDisk("vhost"));
+    bed.h1.varve().vms().add("vhost", "libvirt:" + first.uri() + "#vhost");
+    Path socket = bed.h1.server().exports().attach("p/vhost").vhostSocket();
+    LibvirtDaemon.give(socket);
+    DiskHost.of(bed.h1.varve()).define("vhost", at("vhost"), socket, true);
+    first.virsh("start", "vhost").ok();
+    // Created in advance, because the test's servers do not run with QEMU's group.
+    LibvirtDaemon.give(bed.h2.server().exports().attach("p/vhost").vhostSocket());
+
+    bed.h1.call(MigrationOperations.MIGRATE, new MigrateVm("vhost", "h2"));
+
+    requireOn(bed.h2, "vhost");
+    assertThat(second.virsh("dumpxml", "--inactive", "vhost").ok().out())
+        .contains(bed.h2.sockets + "/vhost/p/vhost.sock");
+    snapshot(bed.h2, "vhost");
+    second.virsh("destroy", "vhost").ok();
   }
 
   /// The source's file is deleted, because both daemons would share it.

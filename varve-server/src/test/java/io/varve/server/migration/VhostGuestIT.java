@@ -21,6 +21,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.server.ServerProcess;
 import io.varve.server.client.ServeLink;
@@ -39,6 +40,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -75,6 +77,7 @@ class VhostGuestIT {
         restoreMemory(bed.h2);
         grow(bed.h2);
         restart(bed.h2);
+        hotPlug(bed.h2);
       } finally {
         guest.close();
       }
@@ -85,8 +88,11 @@ class VhostGuestIT {
     }
   }
 
+  private static Path socket(Node host) {
+    return VhostSockets.path(host.sockets.resolve(ServeLink.DISKS), at("a"));
+  }
+
   private GuestSetup setup(Node host) {
-    Path socket = VhostSockets.path(host.sockets.resolve(ServeLink.DISKS), at("a"));
     return GuestSetup.on()
         .withMonitors(2)
         .withWords("disks=1", "lazy=1", "ring=1024", "check=4", "life=" + (900 + 60 * snapshots))
@@ -96,7 +102,7 @@ class VhostGuestIT {
             "-machine",
             "memory-backend=mem",
             "-chardev",
-            "socket,id=a,reconnect-ms=200,path=" + socket,
+            "socket,id=a,reconnect-ms=200,path=" + socket(host),
             "-device",
             "vhost-user-blk-pci,chardev=a");
   }
@@ -160,7 +166,8 @@ class VhostGuestIT {
   private void migrate(MigrationBed bed) throws IOException {
     bed.h1.awaitSeeing(bed.h2, true);
     bed.h2.awaitSeeing(bed.h1, true);
-    bed.h1.call(MigrationOperations.PREPARE, new MigrateVm("vm", "h2"));
+    assertThat(bed.h1.call(MigrationOperations.PREPARE, new MigrateVm("vm", "h2")).vhostSockets())
+        .isEqualTo(Map.of("p/a", socket(bed.h2).toString()));
     String memory = "unix:" + bed.h2.sockets.resolve("memory");
     try (QemuGuest source = guest) {
       guest = QemuGuest.start(setup(bed.h2).withArguments("-incoming", memory));
@@ -216,6 +223,20 @@ class VhostGuestIT {
     ClusterBed.await("the guest sees the new size", () -> awaitChecks() == GROWN);
     assertThatThrownBy(() -> host.varve().disks().resize(at("a"), SIZE, true))
         .isInstanceOf(RefusedException.class);
+  }
+
+  private void hotPlug(Node host) throws IOException {
+    host.varve().disks().create("p", "b", DiskSpec.of(SIZE));
+    Path socket = host.server().exports().attach("p/b").vhostSocket();
+    DiskHost disks = DiskHost.of(host.varve());
+
+    String device = disks.give("vm", at("b"), socket).device();
+    assertThat(host.varve().vms().snapshot("vm", "both", VmSnapshotSpec.PLAIN).disks()).hasSize(2);
+
+    assertThatThrownBy(() -> disks.take("vm", at("a"), host.server().socket()))
+        .hasMessageContaining("first disk");
+    assertThat(disks.take("vm", at("b"), host.server().socket()).device()).isEqualTo(device);
+    awaitChecks();
   }
 
   private void restart(Node host) {

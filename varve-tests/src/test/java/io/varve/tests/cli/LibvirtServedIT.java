@@ -4,12 +4,15 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Suite;
 import java.io.IOException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.JsonNode;
 
 /// Operations on libvirt domains that have served disks, alone or beside files.
@@ -41,9 +44,45 @@ class LibvirtServedIT {
     assertThat(bed.virsh("dumpxml", "web")).contains(source);
   }
 
+  static Stream<String> kinds() {
+    return Suite.sample(Stream.of("vhost mixed", "vhost", "nbd mixed", "nbd"));
+  }
+
+  @Test
+  void detachUndoesWhatAttachHasNamed() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      String tuned =
+          bed.diskXml("web", "vda")
+              .replace("'qcow2'", "'qcow2' cache='none' discard='unmap' error_policy='report'")
+              .replace(
+                  "<target",
+                  "<iotune><total_iops_sec>500</total_iops_sec></iotune><serial>a</serial><target");
+      bed.define("web", "<devices>" + tuned + "</devices>");
+      bed.disk("data");
+      String settings = bed.settings("web");
+      try (TypedServer _ = bed.serve("--group", bed.group())) {
+        bed.start("web");
+        assertThat(bed.cli.ok("attach", "data", "--vhost", "--vm", "web", "--live").out())
+            .contains("from its next start", "without shared memory");
+        assertThat(attach(bed, "web", "vhost").err()).contains("<iotune>", "<serial>", "cache");
+        bed.virsh("destroy web; start web --paused");
+        assertThat(bed.virsh("dumpxml", "web")).contains("vhost/p/web.sock", "mode='shared'");
+
+        bed.disk("more");
+        assertThat(bed.cli.ok("attach", "more", "--vhost", "--vm", "web", "--live").out())
+            .contains("hot-plugged");
+        bed.virsh("destroy", "web");
+        bed.cli.ok("detach", "more", "--vm", "web", "--live");
+        bed.cli.ok("detach", "data", "--vm", "web", "--live");
+        bed.cli.ok("detach", "web", "--vm", "web");
+      }
+      assertThat(bed.settings("web")).isEqualTo(settings);
+    }
+  }
+
   /// With the same result as a VM on files. `mixed` has its second disk in a file.
   @ParameterizedTest
-  @ValueSource(strings = {"nbd", "nbd mixed"})
+  @MethodSource("kinds")
   void isSnapshottedWithMemoryAndResumed(String kind) throws IOException {
     String protocol = kind.split(" ", -1)[0];
     try (LibvirtBed bed = new LibvirtBed(daemon)) {

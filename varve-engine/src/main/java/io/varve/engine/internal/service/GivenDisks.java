@@ -57,7 +57,12 @@ final class GivenDisks {
       GivenDisk given = given(disk, socket);
       String device = served ? take(vm, stored, given) : stored.giveBack(given);
       boolean running = runner.vm().state() != VmState.OFF;
-      return new DiskHost.Defined(device, running, running && served && !has(runner, given));
+      boolean pluggable =
+          running
+              && served
+              && !has(runner, given)
+              && (!given.isVhost() || runner.vm().sharesMemory());
+      return new DiskHost.Defined(device, running, pluggable);
     }
   }
 
@@ -92,8 +97,12 @@ final class GivenDisks {
             : "Add --live to unplug the disk. For the VM's next start, name the disk's file.");
   }
 
-  /// True if the VM has the disk's file open.
+  /// True if the VM has the disk's file open, or has the disk over the other protocol.
   private static boolean has(Runner runner, GivenDisk given) throws IOException {
+    if (runner.vm().served().stream()
+        .anyMatch(own -> own.name().equals(given.name()) && own.isVhost() != given.isVhost())) {
+      return true;
+    }
     for (Path file : given.files()) {
       if (VmConnector.disk(runner, file).isPresent()) {
         return true;
