@@ -23,6 +23,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.ops.json.ApiJson;
 import io.varve.server.ServerProcess;
 import io.varve.server.client.ServeLink;
 import io.varve.server.cluster.ClusterBed;
@@ -33,6 +34,7 @@ import io.varve.testkit.QemuGuest;
 import io.varve.testkit.QemuTools;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
@@ -44,6 +46,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /// A Linux guest checks its own writes over vhost-user-blk through snapshots, merges, kills of the
 /// server, a resize, a migration and the restore of its memory. `varve.iterations` is the number of
@@ -73,6 +76,7 @@ class VhostGuestIT {
       try {
         bed.h1.varve().vms().add("vm", "qmp:" + guest.monitor(0));
         snapshotAndKill(bed.h1);
+
         migrate(bed);
         restoreMemory(bed.h2);
         grow(bed.h2);
@@ -170,9 +174,12 @@ class VhostGuestIT {
         .isEqualTo(Map.of("p/a", socket(bed.h2).toString()));
     String memory = "unix:" + bed.h2.sockets.resolve("memory");
     try (QemuGuest source = guest) {
-      guest = QemuGuest.start(setup(bed.h2).withArguments("-incoming", memory));
+      guest = QemuGuest.start(setup(bed.h2).withArguments("-incoming", "defer"));
+      execute(guest, "migrate-incoming", "{\"uri\":\"" + memory + "\"}");
       execute(source, "migrate-set-parameters", "{\"max-bandwidth\":1000000000}");
       execute(source, "migrate", "{\"uri\":\"" + memory + "\"}");
+      ClusterBed.await("the migration ends", () -> !status(source).matches("setup|active|device"));
+      assertThat(execute(source, "query-migrate", "{}").toString()).contains("completed");
       awaitChecks();
       assertThat(bed.owner("a")).as("its requests are relayed").isEqualTo("h1 MOVING");
       bed.h2.call(MigrationOperations.FINISH, new FinishMigration("vm", "qmp:" + guest.monitor(0)));
@@ -181,15 +188,22 @@ class VhostGuestIT {
     awaitChecks();
   }
 
-  private static void execute(QemuGuest vm, String command, String arguments) throws IOException {
+  private static String status(QemuGuest vm) {
+    return execute(vm, "query-migrate", "{}").get("status").asString();
+  }
+
+  private static JsonNode execute(QemuGuest vm, String command, String arguments) {
     try (SocketChannel monitor = SocketChannel.open(UnixDomainSocketAddress.of(vm.monitor(1)))) {
       monitor.write(
           UTF_8.encode(
               "{\"execute\":\"qmp_capabilities\"}{\"execute\":\"%s\",\"arguments\":%s,\"id\":1}"
                   .formatted(command, arguments)));
       BufferedReader replies = new BufferedReader(Channels.newReader(monitor, UTF_8));
-      assertThat(replies.lines().filter(line -> line.contains("\"id\": 1")).findFirst())
-          .hasValueSatisfying(reply -> assertThat(reply).contains("\"return\""));
+      String reply =
+          replies.lines().filter(line -> line.contains("\"id\": 1")).findFirst().orElseThrow();
+      return ApiJson.mapper().readTree(reply).required("return");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 

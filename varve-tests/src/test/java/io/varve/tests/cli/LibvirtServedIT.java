@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Suite;
 import java.io.IOException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -39,7 +40,13 @@ class LibvirtServedIT {
   }
 
   private static void requireServedAndRunning(LibvirtBed bed, String protocol) throws IOException {
-    assertThat(bed.virsh("domstate", "web")).startsWith("running");
+    // libvirt before 9.2 pauses a guest whose NBD connection has ended, until the server resumes
+    // it.
+    for (int i = 0; !bed.virsh("domstate", "web").startsWith("running"); i++) {
+      assertThat(bed.virsh("domstate", "web", "--reason")).containsAnyOf("I/O error", "running");
+      assertThat(i).isLessThan(300);
+      LockSupport.parkNanos(100_000_000);
+    }
     String source = protocol.equals("vhost") ? "vhost/p/web.sock" : "name='p/web'";
     assertThat(bed.virsh("dumpxml", "web")).contains(source);
   }

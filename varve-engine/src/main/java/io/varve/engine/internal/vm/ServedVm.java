@@ -167,9 +167,10 @@ final class ServedVm implements RunningVm {
     throw new VmException("the server does not support compute snapshots", SHUT_DOWN);
   }
 
+  /// Saved memory depends on the hypervisor's version.
   @Override
   public String program() throws VmException {
-    return writer.program();
+    return address == null ? writer.program() : guest(address).program();
   }
 
   @Override
