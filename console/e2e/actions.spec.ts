@@ -146,6 +146,29 @@ test("maps a disk, finds a block and measures the cost of a write", async ({
   ).toBeVisible();
 });
 
+test("serves a disk over vhost-user-blk, limits it and detaches it", async ({
+  admin: page,
+  demo,
+}) => {
+  await page.goto(`${demo.origin}/disks/main/build/serving`);
+  await expect(page.getByText("This disk is not served")).toBeVisible();
+  await button(page, "Attach").click();
+  await page.getByRole("radio", { name: "vhost-user-blk" }).check();
+  await submit(page);
+  await expect(page.getByRole("region", { name: "Export" })).toContainText("main/build.sock");
+  await button(page, "Change").click();
+  await page.getByLabel("IOPS limit").fill("500");
+  await page.getByLabel("I/O mode").selectOption("direct");
+  await submit(page);
+  await expect(page.getByRole("region", { name: "While it is served" })).toContainText(
+    /500.*direct/,
+  );
+  expect(await demo.site.varve("disk", "show", "main/build")).toContain("500 IOPS");
+  await button(page, "Detach").click();
+  await submit(page);
+  await expect(page.getByText("This disk is not served")).toBeVisible();
+});
+
 test("gives the pool's reason for what external storage cannot do", async ({
   admin: page,
   demo,

@@ -140,6 +140,7 @@ export const SCREENS: [name: string, path: string, text: string | RegExp][] = [
   ["tree", "/vms/shop?select=midday", "Deleting frees"],
   ["map", "/vms/shop/map?state=midday&since=before-upgrade", /^Changed$/],
   ["files", "/disks/main/debian/files", "lost+found"],
+  ["serving", "/disks/main/debian/serving", "IOPS limit"],
   ["protection", "/protection", /with checksums/],
   ["cluster", "/cluster", "This host is in no cluster"],
   ["hooks", "/settings/hooks", "No hooks"],

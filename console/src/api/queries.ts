@@ -61,6 +61,13 @@ export const vmQuery = (vm: string) =>
     queryFn: () => result(api.GET("/vms/{vm}", { params: { path: { vm } } })),
   });
 
+export const diskQuery = (disk: string) =>
+  queryOptions({
+    queryKey: ["disk", disk],
+    queryFn: () =>
+      result(api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(disk) } })),
+  });
+
 export const treeQuery = (disk: string, noSpace: boolean) =>
   queryOptions({
     queryKey: ["tree", disk, noSpace],

@@ -8,6 +8,7 @@ import { STATIC } from "../api/queries";
 import { clusterQuery } from "../cluster/queries";
 import { command, option } from "../format/command";
 import { count, span } from "../format/units";
+import { useIoModeChoice } from "../serve/IoModeChoice";
 import { ActionDialog } from "../ui/dialogs";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, message, Note } from "../ui/states";
@@ -73,7 +74,8 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
   const [compactDepth, depthInput] = useText();
   const [compactDead, deadInput] = useText();
   const [reserve, reserveInput] = useText();
-  const given = Object.entries({ undeleteFor, compactDepth, compactDead, reserve }).filter(
+  const [ioMode, ioModeField] = useIoModeChoice("Default: direct if the pool is shared");
+  const given = Object.entries({ undeleteFor, compactDepth, compactDead, reserve, ioMode }).filter(
     ([, value]) => value,
   );
   const { softDepth, deadPercent } = pool.compaction;
@@ -122,6 +124,7 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
         description="Free space that imports and merges leave untouched: 20G, 3% or usual."
         {...reserveInput}
       />
+      {ioModeField}
     </ActionDialog>
   );
 }

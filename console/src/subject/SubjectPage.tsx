@@ -3,14 +3,14 @@
 import { SegmentedControl } from "@mantine/core";
 import { IconCamera } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { diskPath, diskUrl, vmUrl } from "../api/address";
-import { api, result } from "../api/client";
-import { vmQuery } from "../api/queries";
+import { diskUrl, vmUrl } from "../api/address";
+import { diskQuery, vmQuery } from "../api/queries";
 import { MigrateDialog } from "../cluster/MigrateDialog";
 import { FilesTab } from "../files/FilesTab";
 import { count, size } from "../format/units";
 import { MapTab } from "../map/MapTab";
 import { MoveDialog, ReleaseVmDialog } from "../relocate/relocateDialogs";
+import { ServeTab } from "../serve/ServeTab";
 import { ReplicateDialog } from "../settings/Replication";
 import { ScheduleDialog } from "../settings/ScheduleDialog";
 import { TreeTab } from "../tree/TreeTab";
@@ -73,11 +73,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
 }
 
 export function DiskPage({ disk, tab }: { disk: string; tab: string | undefined }) {
-  const query = useQuery({
-    queryKey: ["disk", disk],
-    queryFn: () =>
-      result(api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(disk) } })),
-  });
+  const query = useQuery(diskQuery(disk));
   const found = query.error ? undefined : query.data;
   const facts = found && [
     size(found.size),
@@ -148,13 +144,19 @@ function Actions({ subject }: { subject: Subject }) {
   );
 }
 
+const TABS = new Map<string | undefined, typeof TreeTab>([
+  ["map", MapTab],
+  ["files", FilesTab],
+  ["serving", ServeTab],
+]);
+
 function Tabs({ subject, tab }: { subject: Subject; tab: string | undefined }) {
   const [params, change] = useUrlState();
   const base = subject.vm ? vmUrl(subject.vm.name) : diskUrl(subject.disk);
   const query = params.has("disk") ? `?disk=${encodeURIComponent(subject.disk)}` : "";
   const href = (name?: string) => `${base}${name ? `/${name}` : ""}${query}`;
   const disks = subject.vm ? disksOf(subject.vm) : [];
-  const Tab = tab === "map" ? MapTab : tab === "files" ? FilesTab : TreeTab;
+  const Tab = TABS.get(tab) ?? TreeTab;
   return (
     <>
       <Links
@@ -164,6 +166,7 @@ function Tabs({ subject, tab }: { subject: Subject; tab: string | undefined }) {
           [href(), "Snapshots"],
           [href("map"), "Inside the disk"],
           [href("files"), "Files"],
+          [href("serving"), "Serving"],
         ]}
       />
       {disks.length > 1 && (
