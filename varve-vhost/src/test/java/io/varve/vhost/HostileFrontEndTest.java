@@ -102,21 +102,26 @@ class HostileFrontEndTest extends VhostTestBase {
 
   @Test
   void theRequestsThatWaitForTheDeviceAreBounded() throws Exception {
-    int queues = 2 * RequestRunner.MAX_WAITING / 64;
-    try (VhostFrontEnd vm = VhostFrontEnd.start(bed.socket, queues);
+    int full = RequestRunner.MAX_WAITING / 64;
+    try (VhostFrontEnd vm = VhostFrontEnd.start(bed.socket, full + 1);
         FakeDevice.Hold hold = device.hold(1)) {
-      List<Request> requests = new ArrayList<>();
-      for (int i = 0; i < 64 * queues; i++) {
-        requests.add(vm.queue(i % queues).read(1, 512));
+      for (int i = 0; i < RequestRunner.MAX_WAITING; i++) {
+        vm.queue(i % full).read(1, 512);
       }
       hold.awaitArrivals(RequestRunner.MAX_WAITING);
+      // The last of these would be served inline, if it were taken.
+      BlockDriver other = vm.queue(full);
+      List<Request> more = new ArrayList<>();
+      for (int i = 0; i < 9; i++) {
+        more.add(other.prepare(READ, i < 8 ? 1 : 2, other.target(512)));
+      }
+      other.ring().offer(more.stream().mapToInt(Request::head).toArray());
+      hold.awaitArrivals(1);
       bed.assertNeighbourWorks();
-      assertThat(device.calls.size()).isLessThanOrEqualTo(RequestRunner.MAX_WAITING + queues);
+      assertThat(device.calls).doesNotContain("read 2");
 
       hold.release();
-      for (Request request : requests) {
-        assertThat(request.await()).isEqualTo(OK);
-      }
+      assertThat(more.getLast().await()).isEqualTo(OK);
     }
   }
 

@@ -3,8 +3,11 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.serve.DiskHost;
+import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +24,25 @@ class AttachWordsTest {
       assertThat(bed.run("detach", "shop", "--force"))
           .contains("still served by: p", "varve detach p")
           .doesNotContain("must be restarted");
+    }
+  }
+
+  @Test
+  void vhostPrintsASocketThatServesTheDisk() throws IOException {
+    try (AttachBed bed = new AttachBed(folder, sockets, null)) {
+      Map<String, Object> result = JsonMaps.object(bed.run("attach", "shop", "--vhost", "--json"));
+      Path socket = Path.of(String.valueOf(result.get("socket")));
+      try (VhostFrontEnd vm = VhostFrontEnd.start(socket)) {
+        assertThat(vm.size()).isEqualTo(8 << 20);
+      }
+      assertThat(bed.run("attach", "shop", "--vhost"))
+          .contains("path=" + socket, "<source type='unix' path='" + socket, "share=on");
+
+      String name = "s".repeat(63);
+      bed.run("disk", "create", "p/" + name, "1M");
+      bed.run("snapshot", "create", name + "@" + name);
+      assertThat(bed.refused("attach", name + "@" + name, "--vhost")).contains("107 bytes");
+      assertThat(DiskHost.of(bed.varve).exports().list()).hasSize(1);
     }
   }
 
