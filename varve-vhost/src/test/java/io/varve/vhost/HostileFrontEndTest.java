@@ -117,7 +117,9 @@ class HostileFrontEndTest extends VhostTestBase {
       }
       other.ring().offer(more.stream().mapToInt(Request::head).toArray());
       hold.awaitArrivals(1);
-      bed.assertNeighbourWorks();
+      for (int i = 0; i < 200; i++) {
+        bed.assertNeighbourWorks();
+      }
       assertThat(device.calls).doesNotContain("read 2");
 
       hold.release();
@@ -132,7 +134,7 @@ class HostileFrontEndTest extends VhostTestBase {
       for (int i = 0; i < 70; i++) {
         kick.signal();
         while (kick.awaitReadable(Duration.ZERO)) {
-          Thread.yield();
+          bed.assertNeighbourWorks();
         }
       }
       assertThat(vm.disk().read(1, 512).await()).isEqualTo(OK);

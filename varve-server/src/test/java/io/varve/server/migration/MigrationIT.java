@@ -27,6 +27,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Migrations;
 import io.varve.engine.vm.GuestPhase;
@@ -39,6 +40,8 @@ import io.varve.server.client.ServeLink;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.cluster.ClusterBed.Node;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.vhost.BlockDriver;
+import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -54,6 +57,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -158,6 +162,37 @@ class MigrationIT {
 
   private static String cure(Throwable e) {
     return e instanceof ApiException api ? api.problem().cure() : ((VarveException) e).cure();
+  }
+
+  @Test
+  void aVhostGuestIsRelayedAndKeepsItsConnection() throws IOException {
+    bed.createDisk("vu");
+    try (VhostFrontEnd source =
+        VhostFrontEnd.start(h1.server().exports().attach("p/vu").vhostSocket())) {
+      h1.varve().vms().add("vu", ServeLink.address(h1.sockets) + "#p/vu");
+      source.disk().write(0, BlockDriver.filled(1, BLOCK)).data();
+      prepare("vu");
+
+      Path socket = VhostSockets.path(h2.server().socket(), at("vu"));
+      try (VhostFrontEnd target = VhostFrontEnd.start(socket)) {
+        source.pause();
+        BlockDriver disk = target.disk();
+        assertThat(disk.read(0, BLOCK).data()).isEqualTo(BlockDriver.filled(1, BLOCK));
+        List<BlockDriver.Request> writes =
+            IntStream.range(0, 32)
+                .mapToObj(i -> disk.write(8L * i, BlockDriver.filled(2 + i, BLOCK)))
+                .toList();
+        finish("vu");
+
+        for (int i = 0; i < writes.size(); i++) {
+          assertThat(writes.get(i).await()).isEqualTo(BlockDriver.OK);
+          assertThat(disk.read(8L * i, BLOCK).data()).isEqualTo(BlockDriver.filled(2 + i, BLOCK));
+        }
+        assertThat(bed.owner("vu")).startsWith("h2");
+        target.connect();
+        assertThat(disk.read(0, BLOCK).data()).isEqualTo(BlockDriver.filled(2, BLOCK));
+      }
+    }
   }
 
   @Test
