@@ -9,9 +9,6 @@ import org.jspecify.annotations.Nullable;
 /// The thread of a running queue: it serves batches of requests, polls briefly, and then sleeps
 /// until the guest kicks it or a request completes.
 final class QueueThread {
-  /// The most requests between two publications, so that the guest can work in parallel.
-  private static final int BATCH = 16;
-
   /// Waking a thread costs more than a cached request.
   private static final long POLL_NANOS = 50_000;
 
@@ -107,7 +104,7 @@ final class QueueThread {
       // A killed predecessor may have published requests without an interrupt.
       signal(settings.call());
       while (ending == null && !session.connection().isClosing()) {
-        if (requests.start(BATCH) + requests.complete() > 0) {
+        if (requests.startBatch() + requests.complete() > 0) {
           publish(ring);
           emptyKicks = 0;
         } else if (!poll(ring, requests)) {

@@ -22,6 +22,11 @@ final class RequestRunner {
   /// Bounds a connection's memory and worker threads. Each queue may have one request more.
   static final int MAX_WAITING = 256;
 
+  /// Completions are published after each batch, so that the guest can work during the next one.
+  private static final int BATCH_REQUESTS = 16;
+
+  private static final long BATCH_BYTES = 1 << 20;
+
   private static final long RETRY_NANOS = Duration.ofSeconds(1).toNanos();
   private static final long[] NOT_LOGGED = {};
 
@@ -69,16 +74,21 @@ final class RequestRunner {
     return !resubmit.isEmpty();
   }
 
-  /// Starts up to `limit` requests, and returns their number.
-  int start(int limit) throws BrokenRingException {
+  /// Starts some requests, and returns their number.
+  int startBatch() throws BrokenRingException {
     if (!parked.isEmpty() && nanosUntilRetry() == 0) {
       unpark();
     }
     int count = 0;
-    for (; count < limit && hasRoom() && (!resubmit.isEmpty() || ring.hasAvailable()); count++) {
+    for (long bytes = 0; count < BATCH_REQUESTS && bytes < BATCH_BYTES && canStart(); count++) {
       submit(resubmit.isEmpty() ? ring.take() : resubmit.removeFirst());
+      bytes += chain.readable() + chain.writable();
     }
     return count;
+  }
+
+  private boolean canStart() {
+    return hasRoom() && (hasResubmissions() || ring.hasAvailable());
   }
 
   /// Runs the completions of finished requests, and returns their number.
