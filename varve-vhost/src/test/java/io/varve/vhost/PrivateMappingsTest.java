@@ -4,7 +4,6 @@ package io.varve.vhost;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -34,7 +33,8 @@ class PrivateMappingsTest {
       assertThat(addresses).hasSize(1);
       assertThat(PrivateMappings.contain(ProcessHandle.current().pid(), addresses))
           .isEqualTo(!shared);
-      Reference.reachabilityFence(ram);
+      // Keeps the mapping alive until here.
+      assertThat(ram.get(0)).isZero();
     }
   }
 }
