@@ -15,7 +15,8 @@ module io.varve.image {
       io.varve.img,
       io.varve.nbd,
       io.varve.ops,
-      io.varve.server;
+      io.varve.server,
+      io.varve.vhost;
   exports io.varve.image.diff;
   exports io.varve.image.chain.map;
   exports io.varve.image.chain.side;
