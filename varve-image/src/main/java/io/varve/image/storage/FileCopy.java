@@ -35,7 +35,7 @@ public final class FileCopy {
       return true;
     }
     try {
-      to.fd().cloneRangeFrom(from.fd(), fromPosition, toPosition, length);
+      to.io().change(() -> to.fd().cloneRangeFrom(from.fd(), fromPosition, toPosition, length));
       to.wrote(0);
       return true;
     } catch (SystemCallException e) {
@@ -106,6 +106,10 @@ public final class FileCopy {
   private static long copyInKernel(
       FileStorage from, long fromPosition, FileStorage to, long toPosition, long length)
       throws IOException {
+    if (from.io().isDirect() || to.io().isDirect()) {
+      // The kernel would copy through the page cache, or refuse unaligned ranges.
+      return 0;
+    }
     try {
       long copied = to.fd().copyRangeFrom(from.fd(), fromPosition, toPosition, length);
       to.wrote(copied);

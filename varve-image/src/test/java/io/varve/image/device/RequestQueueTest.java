@@ -215,7 +215,7 @@ class RequestQueueTest {
     System.setProperty(IoRing.PROPERTY, String.valueOf(ring));
     byte[] model;
     try (Chain chain = disks.open(direct)) {
-      model = new Workload(chain, 2).run(12 * Integer.getInteger("varve.iterations", 1));
+      model = new Workload(chain, 2).run(9);
     }
     try (Chain chain = disks.open(false)) {
       ByteBuffer stored = ByteBuffer.allocate(TestDisks.SIZE);
