@@ -91,6 +91,10 @@ final class AsyncRequests implements AutoCloseable {
     queue.read(io, at, new ByteBuffer[] {buffer.data(length)}, admit(request, buffer, at, length));
   }
 
+  void write(RequestHeader request, long at, int length, Buffer buffer) {
+    queue.write(io, at, new ByteBuffer[] {buffer.data(length)}, admit(request, buffer, 0, 0));
+  }
+
   /// Runs a request whose reply has no data.
   ///
   /// @param buffer released afterwards
@@ -117,7 +121,13 @@ final class AsyncRequests implements AutoCloseable {
     }
     // A worker wakes the reply thread itself.
     unsubmitted |= length > 0;
-    return failure -> finished.add(new Finished(reply, failure));
+    Thread connection = Thread.currentThread();
+    return failure -> {
+      finished.add(new Finished(reply, failure));
+      if (Thread.currentThread() == connection) {
+        unsubmitted = true;
+      }
+    };
   }
 
   /// Lets the reply thread submit the new reads. Called before the connection's thread waits.

@@ -73,6 +73,10 @@ public final class ChainExport implements Export {
         disk, readOnly, owned, description, offered, new SizeLimits(most, mayShrink));
   }
 
+  DeviceExport deviceExport() {
+    return device;
+  }
+
   @Override
   public long size() {
     return disk.size();

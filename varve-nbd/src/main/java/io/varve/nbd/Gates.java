@@ -1,30 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import io.varve.image.device.RequestGate;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
-import java.util.concurrent.locks.StampedLock;
 
 /// Lets the requests of each disk pass, or holds them all.
 final class Gates {
   /// The gate of one disk: requests share it, and a caller that holds them has it alone.
   static final class Gate {
-    private final StampedLock lock = new StampedLock();
+    private final RequestGate requests = new RequestGate();
     private final ReadWriteLock size = new ReentrantReadWriteLock();
     private int users;
 
-    /// For [ResizeGuard]. A request takes it after [#enter], never before.
+    /// For [ResizeGuard]. A request takes it inside [#requests], never before.
     ReadWriteLock size() {
       return size;
     }
 
-    long enter() {
-      return lock.readLock();
-    }
-
-    void leave(long stamp) {
-      lock.unlockRead(stamp);
+    RequestGate requests() {
+      return requests;
     }
   }
 
@@ -50,9 +46,9 @@ final class Gates {
   /// Waits for the requests that are under way, and keeps others waiting until the hold is closed.
   NbdServer.Hold hold(String disk) {
     Gate gate = take(disk);
-    long stamp = gate.lock.writeLock();
+    gate.requests.hold();
     return () -> {
-      gate.lock.unlockWrite(stamp);
+      gate.requests.release();
       giveBack(disk);
     };
   }

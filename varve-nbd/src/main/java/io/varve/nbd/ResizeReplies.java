@@ -53,11 +53,11 @@ record ResizeReplies(
   }
 
   private void resize(long size) throws IOException {
-    long pass = gate.enter();
+    gate.requests().enter();
     try {
       export.resize(size);
     } finally {
-      gate.leave(pass);
+      gate.requests().leave();
     }
   }
 }

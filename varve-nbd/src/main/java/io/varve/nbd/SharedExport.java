@@ -9,6 +9,10 @@ final class SharedExport extends ForwardingExport {
     super(disk);
   }
 
+  Export inner() {
+    return disk;
+  }
+
   @Override
   public void close() {}
 }

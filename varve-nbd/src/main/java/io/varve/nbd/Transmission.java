@@ -360,7 +360,11 @@ final class Transmission {
       data.put(bytes.slice(bytes.position(), count));
       bytes.position(bytes.position() + count);
     }
-    async.run(header, buffer, durable(() -> io.write(at, data.flip())));
+    if (header.has(Command.FUA)) {
+      async.run(header, buffer, durable(() -> io.write(at, data.flip())));
+    } else {
+      async.write(header, at, length, buffer);
+    }
     return true;
   }
 

@@ -63,7 +63,7 @@ public final class Chain implements Closeable {
     this.layers = layers;
     this.disk = new LayersBelow(layers, false);
     this.beneath = new LayersBelow(layers, true);
-    this.io = new ChainDataPath(this, layers, disk);
+    this.io = new ChainDataPath(this, gate, layers, disk);
   }
 
   /// Opens an image with all its bases.
@@ -225,11 +225,6 @@ public final class Chain implements Closeable {
   @SuppressWarnings("exports")
   public ChainIo io() {
     return io;
-  }
-
-  /// True if a change would wait for another layer to be put on top.
-  boolean isSwitching() {
-    return gate.isWriteLocked() || gate.hasQueuedThreads();
   }
 
   private void change(long offset, long length, Step step) throws IOException {

@@ -13,8 +13,10 @@ import io.varve.image.chain.io.ReadPlan;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.raw.RawLayer;
 import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.io.PendingWrite;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /// The vectored and non-blocking transfers of a chain. Thread-safe.
@@ -23,13 +25,15 @@ final class ChainDataPath implements ChainIo {
   private static final long MAX_PLAN = 32 << 20;
 
   private final Chain chain;
+  private final ReentrantReadWriteLock gate;
   private final ChainLayers layers;
   private final LayersBelow disk;
 
   /// Created on first use, because most chains never serve a guest.
   private volatile @Nullable ReadAhead readAhead;
 
-  ChainDataPath(Chain chain, ChainLayers layers, LayersBelow disk) {
+  ChainDataPath(Chain chain, ReentrantReadWriteLock gate, ChainLayers layers, LayersBelow disk) {
+    this.gate = gate;
     this.chain = chain;
     this.layers = layers;
     this.disk = disk;
@@ -108,11 +112,27 @@ final class ChainDataPath implements ChainIo {
   public boolean isWriteQuick(long offset, long length) throws IOException {
     chain.requireInside(GuestOffset.of(offset), length);
     // The kernel reads the rest of a page that is written in part.
-    if (isDirect() || ((offset | length) & (IoMemory.PAGE - 1)) != 0 || chain.isSwitching()) {
+    if (isDirect()
+        || ((offset | length) & (IoMemory.PAGE - 1)) != 0
+        || gate.isWriteLocked()
+        || gate.hasQueuedThreads()) {
       return false;
     }
     Layer top = chain.top();
     return !(top instanceof Qcow2Layer layer) || layer.dataPath().isWriteQuick(offset, length);
+  }
+
+  @Override
+  public @Nullable PendingWrite prepareWrite(long offset, IoVector source) throws IOException {
+    return PendingWrite.under(
+        gate,
+        () -> {
+          chain.requireInside(GuestOffset.of(offset), source.length());
+          return chain.top() instanceof Qcow2Layer layer
+              ? layer.dataPath().prepareWrite(offset, source)
+              : null;
+        },
+        () -> changed(offset, source.length()));
   }
 
   @Override

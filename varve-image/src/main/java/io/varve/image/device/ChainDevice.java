@@ -101,7 +101,10 @@ public final class ChainDevice implements BlockDevice {
   @Override
   public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
     requireWritable();
-    if (!io.isWriteQuick(offset, IoVector.of(sources).length())) {
+    if (io.isDirect()) {
+      return async.startWrite(() -> io.prepareWrite(offset, IoVector.of(sources)));
+    }
+    if (async.isOnRing() || !io.isWriteQuick(offset, IoVector.of(sources).length())) {
       return Attempt.WOULD_BLOCK;
     }
     write(offset, sources);

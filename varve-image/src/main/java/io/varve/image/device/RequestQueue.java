@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -61,14 +62,15 @@ public final class RequestQueue implements AutoCloseable {
   private final Queue<RingRead> started = new ConcurrentLinkedQueue<>();
   private final StallDetector writeStalls = new StallDetector(WRITE_STALL_NANOS);
   private @Nullable IoRing ring;
+  private volatile @Nullable RingWriter writer;
   private volatile boolean ringFailed;
   private volatile @Nullable Poller poller;
-  private volatile @Nullable Thread sleeper;
+  private final AtomicReference<@Nullable Thread> sleeper = new AtomicReference<>();
   private volatile boolean woken;
 
   /// Starts a [BlockIo#read].
   public void read(BlockIo device, long offset, ByteBuffer[] targets, Completion completion) {
-    AsyncIo async = ringFailed ? AsyncIo.NONE : new AsyncIo(true);
+    AsyncIo async = ringFailed ? AsyncIo.NONE : new AsyncIo(AsyncIo.Use.QUEUE);
     Attempt attempt;
     try {
       attempt = device.tryRead(offset, targets, async);
@@ -92,18 +94,47 @@ public final class RequestQueue implements AutoCloseable {
 
   /// Starts a [BlockIo#write].
   public void write(BlockIo device, long offset, ByteBuffer[] sources, Completion completion) {
+    AsyncIo async = new AsyncIo(AsyncIo.Use.QUEUE);
     boolean done;
     try {
-      done = writeInline(device, offset, sources);
+      done = tryWrite(device, offset, sources, async);
     } catch (IOException | RuntimeException e) {
       completion.done(e);
       return;
     }
     if (done) {
       completion.done(null);
-    } else {
-      run(() -> device.write(offset, sources), completion);
+      return;
     }
+    Task blocking = () -> device.write(offset, sources);
+    RingWriter ringWriter = async.wantsRing() ? writer() : null;
+    if (ringWriter == null) {
+      run(blocking, completion);
+      return;
+    }
+    inFlight.incrementAndGet();
+    ringWriter.start(
+        new RingWriter.Write(
+            device,
+            offset,
+            sources,
+            written -> {
+              if (written) {
+                finish(completion, null);
+              } else {
+                onWorker(blocking, completion);
+              }
+            }));
+  }
+
+  private @Nullable RingWriter writer() {
+    if (writer == null && !ringFailed) {
+      writer = RingWriter.open();
+      if (writer == null) {
+        ringFailed = true;
+      }
+    }
+    return writer;
   }
 
   /// Reads if that needs no waiting. For buffers that the caller cannot give to the queue.
@@ -114,13 +145,20 @@ public final class RequestQueue implements AutoCloseable {
   /// Writes if that needs no waiting. For buffers that the caller cannot give to the queue.
   public boolean writeInline(BlockIo device, long offset, ByteBuffer... sources)
       throws IOException {
+    return tryWrite(device, offset, sources, AsyncIo.NONE);
+  }
+
+  private boolean tryWrite(BlockIo device, long offset, ByteBuffer[] sources, AsyncIo async)
+      throws IOException {
     long start = System.nanoTime();
     if (writeStalls.isBackingOff(start)) {
       return false;
     }
     long length = IoVector.of(sources).length();
-    boolean done = device.tryWrite(offset, sources, AsyncIo.NONE) == Attempt.DONE;
-    writeStalls.record(start, System.nanoTime(), length);
+    boolean done = device.tryWrite(offset, sources, async) == Attempt.DONE;
+    if (done) {
+      writeStalls.record(start, System.nanoTime(), length);
+    }
     return done;
   }
 
@@ -131,10 +169,12 @@ public final class RequestQueue implements AutoCloseable {
   }
 
   private void onWorker(Task task, Completion completion) {
-    workers.execute(() -> {
-      finished.add(new Finished(completion, failureOf(task)));
-      signal();
-    });
+    workers.execute(() -> finish(completion, failureOf(task)));
+  }
+
+  private void finish(Completion completion, @Nullable Exception failure) {
+    finished.add(new Finished(completion, failure));
+    signal();
   }
 
   /// A read whose missing parts go through io_uring. A worker repeats it if one fails, or the plan
@@ -247,7 +287,7 @@ public final class RequestQueue implements AutoCloseable {
     if (poller == null && descriptors.length > 0) {
       poller = new Poller();
     }
-    sleeper = Thread.currentThread();
+    sleeper.set(Thread.currentThread());
     try {
       long limit = woken || !finished.isEmpty() || !started.isEmpty() ? 0 : timeoutNanos;
       Poller polling = poller;
@@ -257,7 +297,7 @@ public final class RequestQueue implements AutoCloseable {
       LockSupport.parkNanos(this, limit < 0 ? Long.MAX_VALUE : limit);
       return 0;
     } finally {
-      sleeper = null;
+      sleeper.set(null);
       woken = false;
     }
   }
@@ -269,7 +309,7 @@ public final class RequestQueue implements AutoCloseable {
   }
 
   private void signal() {
-    Thread thread = sleeper;
+    Thread thread = sleeper.getAndSet(null);
     if (thread != null) {
       Poller polling = poller;
       if (polling != null) {
@@ -304,6 +344,11 @@ public final class RequestQueue implements AutoCloseable {
     if (ring != null) {
       ring.close();
       ring = null;
+    }
+    RingWriter ringWriter = writer;
+    writer = null;
+    if (ringWriter != null) {
+      ringWriter.close();
     }
     Poller polling = poller;
     if (polling != null) {

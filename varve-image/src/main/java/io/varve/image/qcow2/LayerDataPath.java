@@ -5,10 +5,13 @@ import io.varve.ffi.IoVector;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;
+import io.varve.image.qcow2.bitmap.BitmapStore;
 import io.varve.image.qcow2.io.ClusterWriter.HostRange;
 import io.varve.image.qcow2.io.DataPath;
 import io.varve.image.qcow2.io.ImageParts;
+import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.io.PendingWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -22,12 +25,14 @@ final class LayerDataPath implements DataPath {
   private final Qcow2Layer layer;
   private final LayerLock lock;
   private final LayerLog log;
+  private final BitmapStore bitmaps;
   private final @Nullable ImageParts parts;
 
-  LayerDataPath(Qcow2Layer layer, LayerLog log, @Nullable ImageParts parts) {
+  LayerDataPath(Qcow2Layer layer, LayerLog log, BitmapStore bitmaps, @Nullable ImageParts parts) {
     this.layer = layer;
     this.lock = layer.lock();
     this.log = log;
+    this.bitmaps = bitmaps;
     this.parts = parts;
   }
 
@@ -61,6 +66,28 @@ final class LayerDataPath implements DataPath {
         lock.tryInData(() ->
             layer.map().isCached(at, length)
                 && (allocatesQuickly(at, length) || owns(at, length))));
+  }
+
+  @Override
+  public @Nullable PendingWrite prepareWrite(long at, IoVector source) throws IOException {
+    if (!layer.writable() || !(plainFile() instanceof FileStorage file)) {
+      return null;
+    }
+    return lock.prepareBeside(() -> {
+      HostRange range = lock.tryInData(() -> admitInPlace(at, source.length()));
+      return range == null || range.length() < source.length()
+          ? null
+          : file.io().prepareWrite(range.host(), source);
+    });
+  }
+
+  private @Nullable HostRange admitInPlace(long at, long length) throws IOException {
+    // Recording a write in a bitmap may need I/O.
+    if (!bitmaps.isEmpty() || !layer.map().isCached(at, length)) {
+      return null;
+    }
+    layer.changes().admit(at, length);
+    return layer.tree().writer().inPlace(at, length);
   }
 
   private boolean allocatesQuickly(long at, long length) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2;
 
+import io.varve.image.storage.io.PendingWrite;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -110,6 +111,11 @@ final class LayerLock {
     } finally {
       inData.leave(entered);
     }
+  }
+
+  /// Prepares a write that counts as [#beside] until it has ended. Null if it would wait.
+  @Nullable PendingWrite prepareBeside(PendingWrite.Preparation preparation) throws IOException {
+    return PendingWrite.under(underWay, preparation, this::changed);
   }
 
   /// The number of [#alone] steps that have begun.

@@ -109,7 +109,7 @@ public final class Qcow2Layer implements WritableLayer {
     this.bitmaps = Qcow2Opener.bitmaps(storage, area, parts, this::changeArea);
     this.flushes = parts == null ? null : new LayerFlushes(lock, parts);
     this.changes = flushes == null ? null : new GuestChanges(this, lock, bitmaps, flushes);
-    this.dataPath = new LayerDataPath(this, log, parts);
+    this.dataPath = new LayerDataPath(this, log, bitmaps, parts);
   }
 
   /// Opens an image and takes over `storage`: the layer closes it, also when opening fails.

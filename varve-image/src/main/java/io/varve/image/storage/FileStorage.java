@@ -61,11 +61,11 @@ public final class FileStorage implements Storage {
   private FileStorage(Path path, Fd fd, FileAccess access, FileTarget target, ImageLocks locks) {
     this.path = path;
     this.fd = fd;
-    this.io = new FileIo(fd);
     this.readOnly = access == FileAccess.READ_ONLY;
     this.target = target;
     this.locks = locks;
     this.flushes = readOnly ? null : new SharedFlush(fd::fdatasync);
+    this.io = new FileIo(fd, flushes == null ? () -> {} : flushes::changed);
   }
 
   /// Opens what is there, following symbolic links.

@@ -4,12 +4,12 @@ package io.varve.server.disk;
 import io.varve.image.device.AsyncIo;
 import io.varve.image.device.Attempt;
 import io.varve.image.device.BlockDevice;
+import io.varve.image.device.RequestGate;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 
 /// Limits and measures the requests to a disk, and can hold back its changes. Thread-safe.
@@ -20,16 +20,16 @@ final class GatedDevice implements BlockDevice {
   private final BlockDevice device;
   private final DiskMeter meter;
   private final IoLimiter limiter;
-  private final StampedLock gate;
+  private final RequestGate gate;
 
   /// See [#fence].
   private volatile CompletableFuture<Boolean> revoked = OPEN;
 
   GatedDevice(BlockDevice device, DiskMeter meter, IoLimiter limiter) {
-    this(device, meter, limiter, new StampedLock());
+    this(device, meter, limiter, new RequestGate());
   }
 
-  private GatedDevice(BlockDevice device, DiskMeter meter, IoLimiter limiter, StampedLock gate) {
+  private GatedDevice(BlockDevice device, DiskMeter meter, IoLimiter limiter, RequestGate gate) {
     this.limiter = limiter;
     this.device = device;
     this.meter = meter;
@@ -47,15 +47,15 @@ final class GatedDevice implements BlockDevice {
     hold().close();
   }
 
-  /// Admits a change, and returns the stamp of its lock.
-  private long enter() throws IOException {
+  /// Admits a change, which must leave the gate.
+  private void enter() throws IOException {
     while (true) {
-      long stamp = gate.readLock();
+      gate.enter();
       CompletableFuture<Boolean> verdict = revoked;
       if (!verdict.getNow(true)) {
-        return stamp;
+        return;
       }
-      gate.unlockRead(stamp);
+      gate.leave();
       if (verdict.join()) {
         throw new IOException("the guest has been migrated to another host");
       }
@@ -70,8 +70,8 @@ final class GatedDevice implements BlockDevice {
 
   /// Waits for the changes in flight, and blocks later ones. Reads and flushes continue.
   Hold hold() {
-    long stamp = gate.writeLock();
-    return () -> gate.unlockWrite(stamp);
+    gate.hold();
+    return gate::release;
   }
 
   @Override
@@ -106,11 +106,11 @@ final class GatedDevice implements BlockDevice {
     long length = length(sources);
     limiter.admit(length);
     long start = System.nanoTime();
-    long stamp = enter();
+    enter();
     try {
       device.write(offset, sources);
     } finally {
-      gate.unlockRead(stamp);
+      gate.leave();
     }
     meter.record(DiskMeter.Request.WRITE, start, length);
   }
@@ -133,17 +133,13 @@ final class GatedDevice implements BlockDevice {
     }
     long start = System.nanoTime();
     long length = length(sources);
-    long stamp = gate.tryReadLock();
-    if (stamp == 0) {
-      return Attempt.WOULD_BLOCK;
-    }
-    Attempt attempt;
-    try {
-      attempt =
-          revoked.getNow(true) ? Attempt.WOULD_BLOCK : device.tryWrite(offset, sources, async);
-    } finally {
-      gate.unlockRead(stamp);
-    }
+    Attempt attempt =
+        gate.tryWrite(
+            () ->
+                revoked.getNow(true)
+                    ? Attempt.WOULD_BLOCK
+                    : device.tryWrite(offset, sources, async),
+            async);
     return measure(attempt, async, DiskMeter.Request.WRITE, start, length);
   }
 
@@ -172,13 +168,13 @@ final class GatedDevice implements BlockDevice {
       throws IOException {
     limiter.admit(0);
     long start = System.nanoTime();
-    long stamp = enter();
+    enter();
     try {
       if (!device.zero(offset, length, mayUnmap, onlyFast)) {
         return false;
       }
     } finally {
-      gate.unlockRead(stamp);
+      gate.leave();
     }
     meter.record(DiskMeter.Request.ZERO, start, length);
     return true;
@@ -188,11 +184,11 @@ final class GatedDevice implements BlockDevice {
   public void discard(long offset, long length) throws IOException {
     limiter.admit(0);
     long start = System.nanoTime();
-    long stamp = enter();
+    enter();
     try {
       device.discard(offset, length);
     } finally {
-      gate.unlockRead(stamp);
+      gate.leave();
     }
     meter.record(DiskMeter.Request.TRIM, start, length);
   }

@@ -2,6 +2,7 @@
 package io.varve.image.chain.io;
 
 import io.varve.ffi.IoVector;
+import io.varve.image.storage.io.PendingWrite;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,9 @@ public interface ChainIo {
 
   /// True if a write is expected to end in the page cache without waiting.
   boolean isWriteQuick(long offset, long length) throws IOException;
+
+  /// Prepares a direct write that changes no index. Null if it needs the blocking call.
+  @Nullable PendingWrite prepareWrite(long offset, IoVector source) throws IOException;
 
   ReadAhead readAhead();
 }

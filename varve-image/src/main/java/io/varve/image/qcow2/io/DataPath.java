@@ -4,6 +4,7 @@ package io.varve.image.qcow2.io;
 import io.varve.ffi.IoVector;
 import io.varve.image.Below;
 import io.varve.image.LayerExtent;
+import io.varve.image.storage.io.PendingWrite;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +19,9 @@ public interface DataPath {
 
   /// Like [io.varve.image.WritableLayer#write].
   void write(long at, IoVector source, Below below) throws IOException;
+
+  /// Prepares a direct write that changes no index. Null if the write needs [#write].
+  @Nullable PendingWrite prepareWrite(long at, IoVector source) throws IOException;
 
   /// False if a write would wait for a lock, a flush, or a read of metadata or old data.
   boolean isWriteQuick(long at, long length) throws IOException;

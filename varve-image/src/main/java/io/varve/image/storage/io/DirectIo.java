@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import org.jspecify.annotations.Nullable;
 
 /// Transfers of any alignment on a descriptor with `O_DIRECT`. Thread-safe.
 ///
@@ -189,6 +190,14 @@ public final class DirectIo {
     if (written < source.length()) {
       fd.pwritev(position + written, source.slice(written, source.length() - written));
     }
+  }
+
+  /// Null unless the write is aligned, inside the file, and need not wait.
+  @Nullable PendingWrite prepareWrite(long position, IoVector source, Runnable afterwards)
+      throws IOException {
+    return accepts(position, source) && (fixedSize || position + source.length() <= knownSize)
+        ? PendingWrite.under(changes, () -> new PendingWrite(fd, position, source), afterwards)
+        : null;
   }
 
   /// Runs a change of the file that no read-modify-write may undo.

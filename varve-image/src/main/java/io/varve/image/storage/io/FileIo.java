@@ -27,12 +27,15 @@ public final class FileIo {
   }
 
   private final Fd fd;
+  private final Runnable changed;
   private volatile @Nullable DirectIo direct;
   private volatile Probe probe = Probe.NOWAIT;
   private volatile boolean blocking;
 
-  public FileIo(Fd fd) {
+  /// @param changed runs after each [PendingWrite]
+  public FileIo(Fd fd, Runnable changed) {
     this.fd = fd;
+    this.changed = changed;
   }
 
   /// Bypasses the page cache from now on. Returns false if the file system cannot. No transfer may
@@ -130,6 +133,12 @@ public final class FileIo {
     } else {
       fd.pwritev(position, source);
     }
+  }
+
+  /// Null if the write needs [#write].
+  public @Nullable PendingWrite prepareWrite(long position, IoVector source) throws IOException {
+    DirectIo bypass = direct;
+    return bypass == null ? null : bypass.prepareWrite(position, source, changed);
   }
 
   public void truncate(long size) throws IOException {
