@@ -3,6 +3,8 @@ package io.varve.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.image.device.BlockDevice;
+import io.varve.nbd.part.DeviceExport;
 import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.ReplyHeader;
 import io.varve.nbd.protocol.RequestHeader;
@@ -10,8 +12,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Phaser;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -96,6 +100,69 @@ class SlowDiskTest {
         assertThat(reply.get(reply.limit() - 1)).isEqualTo((byte) cookie);
       }
       assertThat(disk.most.get()).isGreaterThan(4);
+    }
+  }
+
+  /// Cannot serve anything without waiting.
+  private record ColdDevice(Phaser all) implements BlockDevice {
+    @Override
+    public long size() {
+      return 8 << 20;
+    }
+
+    @Override
+    public boolean readOnly() {
+      return false;
+    }
+
+    @Override
+    public void read(long offset, ByteBuffer... targets) {
+      all.arriveAndAwaitAdvance();
+    }
+
+    @Override
+    public void write(long offset, ByteBuffer... sources) {
+      all.arriveAndAwaitAdvance();
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public boolean zero(long offset, long length, boolean mayUnmap, boolean onlyFast) {
+      return true;
+    }
+
+    @Override
+    public void discard(long offset, long length) {}
+
+    @Override
+    public Extent status(long offset, long maxLength) {
+      return new Extent(maxLength, false, 1);
+    }
+  }
+
+  /// The requests end only when all have begun.
+  @Test
+  void coldReadsAndWritesOfAnySizeOverlap() throws IOException {
+    List<Integer> lengths = List.of(PAGE, 256 << 10, 4 << 20);
+    Phaser all = new Phaser(2 * lengths.size());
+    BlockDevice device = new ColdDevice(all);
+    Path socket = folder.resolve("s");
+    Exports exports = Exports.one("disk", new DeviceExport(device, "", () -> {}));
+    try (NbdServer _ = NbdServer.start(ServerOptions.unix(socket), exports);
+        RawPeer peer = RawPeer.withDisk(socket, "disk")) {
+      for (int length : lengths) {
+        ByteBuffer requests = ByteBuffer.allocate(2 * RequestHeader.LENGTH + length);
+        RequestHeader.encode(requests, false, Command.READ, 0, length, 0, length);
+        RequestHeader.encode(requests, false, Command.WRITE, 0, 0, 0, length);
+        peer.send(requests.position(requests.limit()));
+      }
+      for (int i = 0; i < 2 * lengths.size(); i++) {
+        ByteBuffer reply = peer.receive(ReplyHeader.SIMPLE_LENGTH);
+        assertThat(reply.getInt(4)).isZero();
+        peer.receive((int) reply.getLong(8));
+      }
     }
   }
 

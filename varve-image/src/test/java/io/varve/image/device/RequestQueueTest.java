@@ -65,7 +65,7 @@ class RequestQueueTest {
     return buffer;
   }
 
-  /// Counts the reads that need a worker.
+  /// Counts the requests that need a worker.
   private record Counted(BlockIo device, AtomicInteger blocking) implements BlockIo {
     Counted(Chain chain) {
       this(new ChainDevice(chain, false), new AtomicInteger());
@@ -79,7 +79,13 @@ class RequestQueueTest {
 
     @Override
     public void write(long offset, ByteBuffer... sources) throws IOException {
+      blocking.incrementAndGet();
       device.write(offset, sources);
+    }
+
+    @Override
+    public Attempt tryWrite(long offset, ByteBuffer[] sources, AsyncIo async) throws IOException {
+      return device.tryWrite(offset, sources, async);
     }
 
     @Override
@@ -156,6 +162,61 @@ class RequestQueueTest {
       assertThat(read.mismatch(filled(4 << 20, 7))).isEqualTo(-1);
       assertThat(device.blocking).hasValue(workers);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, 0", "false, 32"})
+  void directOverwritesUseIoUringOrElseWorkers(boolean ring, int workers) throws IOException {
+    assumeIoUring();
+    System.setProperty(IoRing.PROPERTY, String.valueOf(ring));
+    try (Chain chain = disks.open(true)) {
+      chain.write(GuestOffset.of(0), filled(32 * CLUSTER, 1));
+      Counted device = new Counted(chain);
+      overwrite(device, 2);
+      queue.drain();
+      assertThat(device.blocking).hasValue(workers);
+      ByteBuffer read = startRead(device, 0, 32 * CLUSTER);
+      queue.drain();
+      assertThat(read.mismatch(filled(32 * CLUSTER, 2))).isEqualTo(-1);
+    }
+  }
+
+  private void overwrite(BlockIo device, int value) {
+    ByteBuffer data = filled(CLUSTER, value);
+    for (long cluster = 0; cluster < 32; cluster++) {
+      queue.write(device, cluster * CLUSTER, new ByteBuffer[] {data.duplicate()}, this::done);
+    }
+  }
+
+  @Test
+  void aSnapshotNeedsNoHelpFromTheFrontEndAndStaysFrozen() throws IOException {
+    try (Chain chain = disks.open(true)) {
+      chain.write(GuestOffset.of(0), filled(32 * CLUSTER, 1));
+      Path overlay = disks.addLayer();
+      overwrite(new Counted(chain), 2);
+      chain.addOverlay(overlay);
+      byte[] frozen = Files.readAllBytes(disks.layer(0));
+      queue.drain();
+      assertThat(Arrays.mismatch(Files.readAllBytes(disks.layer(0)), frozen)).isEqualTo(-1);
+      ByteBuffer read = startRead(new Counted(chain), 0, 32 * CLUSTER);
+      queue.drain();
+      assertThat(read.mismatch(filled(32 * CLUSTER, 2))).isEqualTo(-1);
+    }
+  }
+
+  @Test
+  void aHoldThatWaitsKeepsNewRequestsOut() throws InterruptedException {
+    RequestGate gate = new RequestGate();
+    gate.enter();
+    Thread holder = Thread.ofPlatform().start(gate::hold);
+    while (holder.getState() != Thread.State.WAITING) {
+      Thread.onSpinWait();
+    }
+    assertThat(gate.tryEnter()).isFalse();
+    gate.leave();
+    holder.join();
+    gate.release();
+    assertThat(gate.tryEnter()).isTrue();
   }
 
   @Test
