@@ -223,8 +223,12 @@ public final class Fd extends FdGuard implements Closeable {
         continue;
       }
       long iovecs = Scratch.get().describe(part);
-      long count = call("pwritev", fd -> Kernel.pwritev(fd, iovecs, part.count(), at));
-      Reference.reachabilityFence(part);
+      long count;
+      try {
+        count = call("pwritev", fd -> Kernel.pwritev(fd, iovecs, part.count(), at));
+      } finally {
+        Reference.reachabilityFence(part);
+      }
       if (count == 0) {
         throw new SystemCallException("pwritev", Errno.EIO.number());
       }

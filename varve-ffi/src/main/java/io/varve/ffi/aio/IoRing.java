@@ -138,8 +138,11 @@ public final class IoRing implements AutoCloseable {
     }
     // Before Linux 5.15 this fails, and the default applies.
     ByteBuffer limits = structure(2 * Integer.BYTES).putInt(0, KERNEL_WORKERS);
-    Kernel.ioUringRegister(fd, REGISTER_IOWQ_MAX_WORKERS, address(limits), 2);
-    Reference.reachabilityFence(limits);
+    try {
+      Kernel.ioUringRegister(fd, REGISTER_IOWQ_MAX_WORKERS, address(limits), 2);
+    } finally {
+      Reference.reachabilityFence(limits);
+    }
     return new IoRing(fd, params, rings, sqes);
   }
 

@@ -30,6 +30,7 @@ final class ReadPlanner {
     FAILED
   }
 
+  @SuppressWarnings("ReferenceEquality") // Each change of the layers makes a new state.
   private ReadPlanner(ChainLayers layers, ChainState state, long offset, boolean wait) {
     this.map = layers.map();
     this.state = state;

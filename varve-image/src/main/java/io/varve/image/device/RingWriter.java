@@ -20,6 +20,7 @@ final class RingWriter implements AutoCloseable {
   private static final int ENTRIES = 128;
 
   /// @param done gets false if the write has to be repeated with the blocking call
+  @SuppressWarnings("ArrayRecordComponent") // Never compared.
   record Write(BlockIo device, long offset, ByteBuffer[] sources, Consumer<Boolean> done) {}
 
   private final IoRing ring;
@@ -67,8 +68,8 @@ final class RingWriter implements AutoCloseable {
 
   private void run() {
     do {
-      for (Write write; ring.freeSlots() > 0 && (write = waiting.poll()) != null; ) {
-        prepare(write);
+      while (ring.freeSlots() > 0 && !waiting.isEmpty()) {
+        prepare(waiting.remove());
       }
       ring.submit();
       await();
