@@ -138,6 +138,7 @@ final class AsyncRequests implements AutoCloseable {
     }
   }
 
+  @SuppressWarnings("WaitNotInLoop") // Its callers loop.
   private void awaitReplies() {
     submit();
     answered.awaitUninterruptibly();
