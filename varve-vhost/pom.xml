@@ -15,7 +15,7 @@
   <description>A vhost-user-blk back end: serves a block device to a VM through shared memory.</description>
 
   <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
+    <varve.native>ALL-UNNAMED</varve.native>
     <varve.test.args/>
   </properties>
 
@@ -44,4 +44,27 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <!-- The front end in varve-testkit uses io.varve.ffi.ipc, which is not exported to it. -->
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-testCompile</id>
+            <configuration>
+              <useModulePath>false</useModulePath>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <useModulePath>false</useModulePath>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>
