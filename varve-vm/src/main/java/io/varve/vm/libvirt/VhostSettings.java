@@ -52,7 +52,7 @@ final class VhostSettings {
       return List.of();
     }
     List<String> losses = new ArrayList<>();
-    losses.add("virsh domblkstat and blockresize (use varve metrics and varve disk resize)");
+    losses.add("virsh domblkstat and blockresize (Varve has metrics, and resizes online)");
     losses.add("libvirt's snapshots, backups and block jobs");
     losses.add("pausing the guest on I/O errors");
     if (disk != null) {
