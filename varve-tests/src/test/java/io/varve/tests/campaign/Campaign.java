@@ -46,6 +46,8 @@ final class Campaign {
   /// Arguments of `qemu-io` for a range beyond the writers' blocks.
   private static final String MARK = "-q -P 7 7M 4k";
 
+  private static final int SAMPLES_PER_ROUND_TRIP = 5;
+
   private final Hosts hosts;
   private final Seed seed;
   private final RandomGenerator random;
@@ -139,7 +141,7 @@ final class Campaign {
     hosts
         .shell(3, "qemu-io -r -c 'read %s' --image-opts %s".formatted(MARK, Writer.options("c")))
         .ok();
-    new ForwardingCost(hosts, "c", 3).measure(Integer.getInteger("varve.samples", 0));
+    measure(workloads.getLast(), Integer.getInteger("varve.samples", 0));
     if (guest != null) {
       guest.start();
     }
@@ -147,6 +149,16 @@ final class Campaign {
       hosts.awaitTakeoverMode(host, "manual");
       operators.add(
           new Operator(hosts, host, DISKS, seed.random(host), images, operating.readLock()));
+    }
+  }
+
+  /// Before the operators start, so that nothing competes for the locks.
+  private void measure(Workload workload, int samples) throws IOException {
+    int owner = workload.writer().host;
+    new ForwardingCost(hosts, workload.disk, owner).measure(samples);
+    for (int i = 0; i < samples / SAMPLES_PER_ROUND_TRIP; i++) {
+      workload.migrate(Hosts.except(owner).getFirst(), owner, "migration alone");
+      workload.migrate(owner, owner, "migration alone");
     }
   }
 
@@ -184,7 +196,7 @@ final class Campaign {
   }
 
   private void migrate(Workload workload, int target) throws IOException {
-    workload.migrate(target, pick(Hosts.ALL));
+    workload.migrate(target, pick(Hosts.ALL), "migration among other operations");
     if (guest != null) {
       guest.migrate(pick(Hosts.except(guest.host())), pick(Hosts.ALL));
     }

@@ -146,7 +146,7 @@ class ClusterChangesIT {
     assertThat(run(3, "varve pool create main /mnt/other/main --shared"))
         .contains("h1: /mnt/pool/main", "h3: /mnt/other/main");
     hosts.awaitCluster();
-    moved.migrate(3, 2);
+    moved.migrate(3, 2, "migration");
     requireForwarding();
   }
 }

@@ -75,7 +75,8 @@ final class Workload {
   /// The hand-over of plain QEMU: both sides are connected while the source still writes.
   ///
   /// @param via the host that gets the requests
-  void migrate(int target, int via) throws IOException {
+  /// @param label of its timings
+  void migrate(int target, int via, String label) throws IOException {
     String path = "/vms/" + disk + "/migration";
     Writer source = writer();
     hosts.post(via, path, "{'host':'h" + target + "'}");
@@ -87,8 +88,8 @@ final class Workload {
     writer().takeLongestWrite();
     long pause = hosts.post(via, path + "/finish", "{}").path("pauseMicros").asLong();
     awaitProgress();
-    hosts.timings.add("migration, the pause that the server reports", pause / 1e6);
-    hosts.timings.add("migration, the slowest write", writer().takeLongestWrite());
+    hosts.timings.add(label + ", the pause that the server reports", pause / 1e6);
+    hosts.timings.add(label + ", the slowest write", writer().takeLongestWrite());
   }
 
   /// A writer whose disk was not taken over must never see an error.
