@@ -133,9 +133,9 @@ class OwnersTest {
     try (FakeVm vm = new FakeVm("silent", first.disks().path(DISK))) {
       first.vms().add("web", vm.address());
       Owners.of(first).recordVms();
-      vm.close();
-      vm.alsoAt("silent");
-      vm.hang(true);
+    }
+    try (FakeVm withoutLocks = new FakeVm("silent")) {
+      withoutLocks.hang(true);
 
       assertThatThrownBy(() -> snapshot(first, "s"))
           .isInstanceOf(BusyException.class)
