@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import io.varve.engine.model.VmCloneChange;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -60,6 +61,9 @@ public interface StoredVm {
   default @Nullable String giveBack(GivenDisk disk) throws VmException {
     return null;
   }
+
+  /// Points all disks that come from a server of Varve at the server with this NBD socket.
+  default void useServer(Path nbdSocket) throws VmException {}
 
   /// Checks that the VM's process is permitted to connect to the server.
   ///

@@ -20,6 +20,8 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Guests;
+import io.varve.engine.shared.PortableVm;
+import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.cluster.ClusterBed.Node;
@@ -230,6 +232,20 @@ class LibvirtMigrationIT {
     assertThat(second.virsh("dumpxml", "--inactive", "vhost").ok().out())
         .contains(bed.h2.sockets + "/vhost/p/vhost.sock");
     snapshot(bed.h2, "vhost");
+    second.virsh("destroy", "vhost").ok();
+    aTakeoverUsesTheSocketOfItsHost();
+  }
+
+  private void aTakeoverUsesTheSocketOfItsHost() throws IOException {
+    Takeovers takeovers = Takeovers.of(bed.h2.varve());
+    PortableVm vm = takeovers.describe("vhost");
+    String elsewhere = vm.definition().replace(bed.h2.sockets.toString(), "/run/elsewhere");
+
+    takeovers.define(
+        new PortableVm(
+            vm.name(), vm.address(), elsewhere, vm.files(), vm.exports(), vm.disks(), false, null));
+
+    second.virsh("start", "--paused", "vhost").ok();
     second.virsh("destroy", "vhost").ok();
   }
 

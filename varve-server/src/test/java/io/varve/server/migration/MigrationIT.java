@@ -27,6 +27,8 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Migrations;
@@ -58,6 +60,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
+import java.util.function.IntSupplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -254,6 +258,30 @@ class MigrationIT {
       assertThat(read(target, 1 + n % 1000)).isEqualTo(n);
     }
     assertThatThrownBy(() -> connect(h1, "a")).isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void relayedRequestsOverlap() throws IOException {
+    servedVm("o");
+    // Keeps the requests waiting on the source.
+    DiskHost.of(h1.varve()).changeSettings(at("o"), settings -> settings.withIops(20));
+    prepare("o");
+    IntSupplier streams =
+        () ->
+            h1.server().exports().list().stream()
+                .filter(export -> export.disk().equals("p/o"))
+                .mapToInt(ExportControl.Export::clients)
+                .sum();
+    try (VhostFrontEnd target =
+        VhostFrontEnd.start(VhostSockets.path(h2.server().socket(), at("o")))) {
+      int before = streams.getAsInt();
+      List<BlockDriver.Request> reads =
+          Stream.generate(() -> target.disk().read(0, BLOCK)).limit(16).toList();
+
+      reads.forEach(read -> assertThat(read.data()).containsOnly(0));
+      assertThat(streams.getAsInt()).isGreaterThan(before + 1);
+    }
+    abort("o", false);
   }
 
   @Test

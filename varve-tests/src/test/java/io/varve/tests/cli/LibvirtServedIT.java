@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Suite;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -40,10 +41,15 @@ class LibvirtServedIT {
   }
 
   private static void requireServedAndRunning(LibvirtBed bed, String protocol) throws IOException {
-    // libvirt before 9.2 pauses a guest whose NBD connection has ended, until the server resumes
-    // it.
+    // Under libvirt before 9.2, a revert pauses an NBD guest until the server resumes it.
+    requireServedAndRunning(bed, protocol, "I/O error");
+  }
+
+  /// @param pause the reason for which it may still be paused
+  private static void requireServedAndRunning(LibvirtBed bed, String protocol, String pause)
+      throws IOException {
     for (int i = 0; !bed.virsh("domstate", "web").startsWith("running"); i++) {
-      assertThat(bed.virsh("domstate", "web", "--reason")).containsAnyOf("I/O error", "running");
+      assertThat(bed.virsh("domstate", "web", "--reason")).containsAnyOf(pause, "running");
       assertThat(i).isLessThan(300);
       LockSupport.parkNanos(100_000_000);
     }
@@ -75,12 +81,19 @@ class LibvirtServedIT {
         bed.virsh("destroy web; start web --paused");
         assertThat(bed.virsh("dumpxml", "web")).contains("vhost/p/web.sock", "mode='shared'");
 
+        // As a snapshot leaves it that is killed while the guest is paused.
+        Files.writeString(
+            bed.folder.resolve("s/left.frozen"), "libvirt:" + daemon.uri() + "#web\nRESUME");
+        requireServedAndRunning(bed, "vhost", "user");
+
         bed.disk("more");
         assertThat(bed.cli.ok("attach", "more", "--vhost", "--vm", "web", "--live").out())
             .contains("hot-plugged");
         bed.virsh("destroy", "web");
         bed.cli.ok("detach", "more", "--vm", "web", "--live");
         bed.cli.ok("detach", "data", "--vm", "web", "--live");
+        bed.cli.ok("detach", "web");
+        assertThat(bed.cli.run("doctor", "p").out()).contains("p/web, which is not attached");
         bed.cli.ok("detach", "web", "--vm", "web");
       }
       assertThat(bed.settings("web")).isEqualTo(settings);

@@ -308,6 +308,14 @@ final class LibvirtVm implements RunningVm {
     }
 
     @Override
+    public void useServer(Path nbdSocket) throws VmException {
+      answer(() -> {
+        stored.useServer(nbdSocket);
+        return true;
+      });
+    }
+
+    @Override
     public List<String> losses(GivenDisk disk) throws VmException {
       return answer(() -> stored.losses(disk));
     }

@@ -9,6 +9,7 @@ import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -73,6 +74,22 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
       if (user.isPresent()) {
         user.get().requireAccess(given.socket());
       }
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
+  public void useServer(Path nbdSocket) throws VmException {
+    try {
+      StoredDefinition stored = new StoredDefinition(domain);
+      Definition definition = stored.read();
+      for (DefinedDisk disk : definition.disks()) {
+        disk.served()
+            .filter(served -> served.nbdSocket().endsWith(nbdSocket.getFileName()))
+            .ifPresent(served -> disk.useSocket(served.socketAt(nbdSocket)));
+      }
+      stored.write(definition);
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.EngineComponents;
@@ -13,14 +14,17 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.Runner;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.DoctorReport.Kind;
+import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,6 +61,9 @@ final class VmDoctor {
                   .anyMatch(each -> each.saved() && each.disk().equals(reference.disk()));
           check(entry, runner.vm(), reference, saved ? runner.vm().managedSave() : null);
         }
+        for (ServedDisk disk : runner.vm().served()) {
+          check(entry, disk);
+        }
       } catch (VmGoneException _) {
         // It has no definition.
       } catch (VmException e) {
@@ -69,6 +76,35 @@ final class VmDoctor {
         }
       }
     }
+  }
+
+  /// The exports of another home's server, or of one that is stopped, are not known.
+  private void check(VmRegistry.Entry entry, ServedDisk disk) throws IOException {
+    String server = parts.runners().writers().serverOf(disk);
+    if (server == null
+        || !server.equals(parts.runners().writers().homeServer())
+        || !disk.name().startsWith(site.row().name() + "/")) {
+      return;
+    }
+    ExportConfig exports = ExportConfig.read(parts.context().config().home());
+    DiskAddress address = DiskAddress.parse(disk.name());
+    String problem;
+    String cure;
+    if (parts.resolver().idOf(address.diskOnly().toString()).isEmpty()) {
+      problem = "does not exist";
+      cure = "With virsh edit, remove the device or correct its source.";
+    } else if (disk.isVhost() ? !exports.words().contains(disk.name()) : !exports.has(address)) {
+      problem = "is not attached";
+      cure = "Attach it: varve attach " + ShellWord.of(disk.name());
+    } else {
+      return;
+    }
+    found.report(
+        Kind.VM_DEFINITION,
+        null,
+        "%s of VM '%s' is the served disk %s, which %s"
+            .formatted(disk.device(), entry.name(), disk.name(), problem),
+        cure);
   }
 
   private boolean hadDiskHere(VmRegistry.Entry entry) {

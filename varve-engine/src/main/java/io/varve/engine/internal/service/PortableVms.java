@@ -22,6 +22,7 @@ import io.varve.engine.internal.vm.VmConnector;
 import io.varve.engine.internal.vm.VmLinks;
 import io.varve.engine.internal.vm.VmRegistry;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewVm;
@@ -37,6 +38,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -159,8 +161,23 @@ final class PortableVms {
           Resolver.Found disk = disk(vm, id);
           files.put(device, disk.site().file(Layers.active(context, disk.disk())));
         });
-    return VmLinks.factory(vm.address())
-        .define(new NewVm(vm.definition(), files, List.of(), true, true));
+    List<VmCloneChange> changes =
+        VmLinks.factory(vm.address())
+            .define(new NewVm(vm.definition(), files, List.of(), true, true));
+    useOwnServer(vm);
+    return changes;
+  }
+
+  /// This host's server may have another socket directory than that of the old host.
+  private void useOwnServer(PortableVm vm) throws IOException {
+    String server = parts.runners().writers().homeServer();
+    if (server == null || vm.exports().isEmpty()) {
+      return;
+    }
+    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(vm.name(), vm.address()))) {
+      Objects.requireNonNull(runner.vm().stored())
+          .useServer(ServerAddress.socket(server).resolveSibling(DiskHost.NBD_SOCKET));
+    }
   }
 
   /// Names are unique only within a host, so a domain is replaced only if it has one of the disks.
