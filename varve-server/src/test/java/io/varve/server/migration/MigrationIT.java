@@ -278,7 +278,9 @@ class MigrationIT {
       List<BlockDriver.Request> reads =
           Stream.generate(() -> target.disk().read(0, BLOCK)).limit(16).toList();
 
-      reads.forEach(read -> assertThat(read.data()).containsOnly(0));
+      for (BlockDriver.Request read : reads) {
+        assertThat(read.data()).containsOnly(0);
+      }
       assertThat(streams.getAsInt()).isGreaterThan(before + 1);
     }
     abort("o", false);

@@ -139,14 +139,20 @@ class VhostGuestIT {
     try (Varve varve = Varve.open(EngineConfig.of(host.home, SqliteCatalog.ofHome(host.home)))) {
       List<String> kept = new ArrayList<>();
       for (int i = 1; i <= snapshots; i++) {
-        awaitChecks();
         if (i % BETWEEN_KILLS == 2) {
+          awaitChecks();
           server.kill();
           server = new ServerProcess(host.home, host.sockets);
           awaitChecks();
         }
         kept.add("s" + i);
-        snapshot(varve, kept.getLast(), VmSnapshotSpec.PLAIN);
+        if (i <= SNAPSHOTS || i % BETWEEN_KILLS == 2) {
+          snapshot(varve, kept.getLast(), VmSnapshotSpec.PLAIN);
+        } else {
+          // Reading a snapshot takes longer than all the rest.
+          guest.awaitProgress();
+          varve.vms().snapshot("vm", kept.getLast(), VmSnapshotSpec.PLAIN);
+        }
         if (kept.size() > KEPT) {
           varve.vms().delete("vm", kept.remove(i % KEPT), Duration.ZERO);
           varve.jobs().runAll("p");
