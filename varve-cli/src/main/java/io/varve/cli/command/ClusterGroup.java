@@ -95,6 +95,9 @@ final class ClusterGroup {
       long up = status.members().stream().filter(ClusterMember::alive).count();
       session.also(
           List.of("", "quorum: yes; %d of %d members up".formatted(up, status.members().size())));
+      if (status.members().size() == 2) {
+        session.also(List.of("storage snapshots and takeovers need a third host or a witness"));
+      }
     }
   }
 

@@ -59,7 +59,7 @@ final class VmText {
   static List<String> added(Vm vm) {
     List<String> lines = new ArrayList<>(lines(vm));
     if (vm.problem() != null) {
-      lines.add("  it is registered although it cannot be reached now");
+      lines.add("  it is registered despite this problem");
     }
     return lines;
   }

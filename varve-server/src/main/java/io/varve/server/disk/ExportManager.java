@@ -256,7 +256,7 @@ public final class ExportManager implements ExportControl {
               ? ("It is served as part of: %s. While no client has it open, a VM can still"
                       + " open its file.")
                   .formatted(String.join(", ", config.wordsFor(address)))
-              : "It is not served.");
+              : "It is not served, so there is nothing to detach.");
     }
     return address.toString();
   }
