@@ -225,7 +225,7 @@ final class RequestRunner {
         // It stays in flight, and the next connection repeats it.
         return;
       }
-      if (failure instanceof NoSpaceException && !lastAttempt) {
+      if (lacksSpace(failure) && !lastAttempt) {
         park(failure);
         return;
       }
@@ -258,5 +258,10 @@ final class RequestRunner {
       }
       memory.checkFaults();
     }
+  }
+
+  private static boolean lacksSpace(@Nullable Throwable failure) {
+    return failure != null
+        && (failure instanceof NoSpaceException || lacksSpace(failure.getCause()));
   }
 }

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// After a crash, QEMU restarts a ring at its used index. That is correct only if requests complete
 /// in order, or if an [InflightLog] records which ones have not. Without one, this class therefore
-/// holds a completion back until all earlier requests have completed.
+/// holds a completion back until all earlier requests have completed. It does the same during a
+/// migration, because QEMU does not migrate that log.
 final class SplitRing {
   static final int MAX_SIZE = 1024;
   static final int INDEX_MASK = 0xffff;
@@ -41,8 +42,10 @@ final class SplitRing {
   /// For each head: [#IDLE], [#RUNNING], or the length of a completion that is held back.
   private final int[] state;
 
-  /// The heads in flight in the order of their arrival, if there is no [InflightLog].
+  /// The heads in flight in the order of their arrival, if they must complete in it.
   private final Deque<Integer> order = new ArrayDeque<>();
+
+  private final boolean inOrder;
 
   private int nextAvailable;
   private int knownAvailable;
@@ -67,6 +70,7 @@ final class SplitRing {
     usedInLog = addresses.usedInLog();
     InflightArea area = shared.inflight();
     inflight = area == null ? null : area.log(settings.index(), size);
+    inOrder = inflight == null || usedLog != null;
     state = new int[size];
     Arrays.fill(state, IDLE);
     nextAvailable = settings.base();
@@ -96,6 +100,9 @@ final class SplitRing {
       return List.of();
     }
     heads.forEach(head -> state[head] = RUNNING);
+    if (inOrder) {
+      order.addAll(heads);
+    }
     inFlight = heads.size();
     nextAvailable = (nextUsed + inFlight) & INDEX_MASK;
     knownAvailable = nextAvailable;
@@ -133,7 +140,8 @@ final class SplitRing {
     nextAvailable = (nextAvailable + 1) & INDEX_MASK;
     if (inflight != null) {
       inflight.taken(head);
-    } else {
+    }
+    if (inOrder) {
       order.add(head);
     }
     return head;
@@ -143,9 +151,8 @@ final class SplitRing {
   ///
   /// @param written the number of bytes that were written to its buffers
   void complete(int head, int written) throws BrokenRingException {
-    if (inflight != null) {
+    if (!inOrder) {
       addUsed(head, written);
-      inflight.completed(head);
       return;
     }
     state[head] = written;
@@ -163,6 +170,9 @@ final class SplitRing {
     nextUsed = (nextUsed + 1) & INDEX_MASK;
     state[head] = IDLE;
     inFlight--;
+    if (inflight != null) {
+      inflight.completed(head);
+    }
   }
 
   /// Shows the completed requests to the guest. Returns true if it wants an interrupt.

@@ -95,6 +95,19 @@ class LifecycleTest extends VhostTestBase {
   }
 
   @Test
+  void duringAMigrationRequestsCompleteInOrder() throws Exception {
+    try (VhostFrontEnd vm = start()) {
+      vm.startLogging();
+      List<Request> requests = interrupt(vm);
+      assertThat(requests.getLast().isDone()).isFalse();
+
+      vm.connect();
+      assertThat(requests.getFirst().data()).isEqualTo(filled(1, 512));
+      assertThat(requests.getLast().data()).isEqualTo(filled(2, 512));
+    }
+  }
+
+  @Test
   void aNewConnectionWaitsForTheRequestsOfTheOldOne() throws Exception {
     try (VhostFrontEnd vm = start();
         FakeDevice.Hold hold = device.hold(1)) {
