@@ -129,7 +129,6 @@ class OwnersTest {
 
   /// A migrating QEMU holds no lock at times, so only its answer shows that it is gone.
   @Test
-  @SuppressWarnings("try") // The VM releases its locks early.
   void theUnlockedDiskOfAnUnreachableVmIsNotChanged() throws IOException {
     try (FakeVm vm = new FakeVm("silent", first.disks().path(DISK))) {
       first.vms().add("web", vm.address());
