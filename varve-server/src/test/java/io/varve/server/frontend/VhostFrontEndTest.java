@@ -54,11 +54,17 @@ class VhostFrontEndTest extends FrontEndContract {
       }
     }
 
+    private static byte[] remaining(ByteBuffer buffer) {
+      byte[] bytes = new byte[buffer.remaining()];
+      buffer.get(bytes);
+      return bytes;
+    }
+
     @Override
     public void write(long offset, ByteBuffer... sources) throws IOException {
       BlockDriver.Buffer[] buffers =
           Arrays.stream(sources)
-              .map(source -> driver.source(source.array()))
+              .map(source -> driver.source(remaining(source)))
               .toArray(BlockDriver.Buffer[]::new);
       await(driver.submit(BlockDriver.WRITE, offset / 512, buffers));
     }
