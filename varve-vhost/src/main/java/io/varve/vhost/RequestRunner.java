@@ -225,7 +225,7 @@ final class RequestRunner {
         // It stays in flight, and the next connection repeats it.
         return;
       }
-      if (lacksSpace(failure) && !lastAttempt) {
+      if (failure != null && lacksSpace(failure) && !lastAttempt) {
         park(failure);
         return;
       }
