@@ -63,7 +63,7 @@ class IoLimitsIT {
     try (NbdClient client = bed.connect("p/a")) {
       assertThat(isThrottled(client)).isFalse();
       assertThat(bed.call("PUT", SETTINGS, "{\"bandwidth\":\"2M\"}").body())
-          .containsIgnoringWhitespaces("\"bytesPerSecond\":2097152,\"served\":true");
+          .containsIgnoringWhitespaces("\"bytesPerSecond\":2097152", "\"served\":true");
       ServerBed.await(() -> isThrottled(client));
       assertThat(bed.call("GET", "/metrics", null).body())
           .contains("varve_disk_throttled_seconds_total{");

@@ -112,6 +112,8 @@ class MixedVmIT {
     register();
     bed.verbs.vms().resume("vm");
 
+    // Its first line may report a write from before the snapshot.
+    guest.awaitProgress();
     assertThat(snapshot("resumed", VmSnapshotSpec.PLAIN, Consistency.CRASH)).isGreaterThan(saved);
   }
 
