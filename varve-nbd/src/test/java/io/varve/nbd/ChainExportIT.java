@@ -16,7 +16,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,14 +59,16 @@ class ChainExportIT {
 
   @Test
   void cacheReadsTheDataOfItsRange() throws IOException {
-    AtomicLong read = new AtomicLong();
+    // Read-ahead may read a sector a second time.
+    Set<Long> sectors = ConcurrentHashMap.newKeySet();
     ChainOptions counting =
         ChainOptions.readOnly(OpenGate.anyPlainFile())
             .withWrap(file ->
                 new ForwardingStorage(file) {
                   @Override
                   public void read(long position, ByteBuffer dst) throws IOException {
-                    read.addAndGet(dst.remaining());
+                    LongStream.range(position / 512, (position + dst.remaining()) / 512)
+                        .forEach(sectors::add);
                     super.read(position, dst);
                   }
                 });
@@ -74,11 +78,11 @@ class ChainExportIT {
             NbdServer.start(
                 ServerOptions.unix(socket), Exports.one("", ChainExport.shared(chain, true)));
         RawPeer peer = RawPeer.withDisk(socket, "")) {
-      read.set(0);
+      sectors.clear();
 
       assertThat(peer.error(Command.CACHE, 0, MIB / 2, 7 * MIB)).isZero();
 
-      assertThat(read.get()).isBetween(MIB / 2L, MIB - 1L);
+      assertThat(sectors.size() * 512L).isBetween(MIB / 2L, MIB - 1L);
     }
   }
 }
