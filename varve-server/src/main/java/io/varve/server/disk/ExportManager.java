@@ -185,6 +185,7 @@ public final class ExportManager implements ExportControl {
     List<OpenDisk> open =
         table.all().stream()
             .filter(disk -> config.wordsFor(disk.known().address()).equals(List.of(entry)))
+            .filter(OpenDisk::staysOpen)
             .toList();
     if (!open.isEmpty() && !force) {
       throw new BusyException(

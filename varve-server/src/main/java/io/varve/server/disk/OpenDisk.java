@@ -139,6 +139,11 @@ final class OpenDisk {
     }
   }
 
+  /// Waits for a client that is just leaving, and returns false if the disk has closed.
+  synchronized boolean staysOpen() {
+    return !closed;
+  }
+
   /// Keeps the disk open until [#unpin]. Returns false if it has been closed.
   ///
   /// @param opener called for the first pin

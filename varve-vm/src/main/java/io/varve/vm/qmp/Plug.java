@@ -10,6 +10,7 @@ import io.varve.vm.qmp.BlockNodes.Device;
 import io.varve.vm.qmp.BlockNodes.Served;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param longest how long the guest is waited for until it lets go
 record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest) {
   private static final Duration BETWEEN_LOOKS = Duration.ofMillis(200);
+  private static final int MAX_REMOVALS = 25;
 
   /// Returns the device.
   String in() throws VmException {
@@ -141,8 +143,22 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     requirePossible(device, there.get().first() && !given.nodes().contains(device));
     order(device, there.get().path().replaceFirst("/virtio-backend$", ""));
     awaitRelease(device, () -> has(there.get().path()));
-    ChainLook.letGo(monitor, there.get().nodes());
+    List<String> used = there.get().nodes();
+    removeBackEnd(() -> {
+      ChainLook.letGo(monitor, used);
+      return BlockNodes.of(monitor).nodes().stream().anyMatch(node -> used.contains(node.name()));
+    });
     return device;
+  }
+
+  /// QEMU releases a device's back end a moment after the device has disappeared. If something else
+  /// uses it, it stays connected, and the detach reports that.
+  ///
+  /// @param attempt tries to remove it, and holds if it is still there
+  private void removeBackEnd(Presence attempt) throws VmException {
+    for (int i = 0; attempt.holds() && i < MAX_REMOVALS; i++) {
+      monitor.event(BETWEEN_LOOKS);
+    }
   }
 
   private String out(VhostDisk disk) throws VmException {
@@ -150,7 +166,7 @@ record Plug(Monitor monitor, BlockNodes nodes, GivenDisk given, Duration longest
     requirePossible(device, disk.isFirst(monitor));
     order(device, disk.device().path());
     awaitRelease(device, () -> GuestDevices.of(monitor).contains(disk.device()));
-    VhostDisk.removeUnused(monitor, disk.chardev());
+    removeBackEnd(() -> !VhostDisk.removeUnused(monitor, disk.chardev()));
     return device;
   }
 

@@ -90,11 +90,13 @@ record VhostDisk(ServedDisk disk, Entry device, String chardev) {
     }
   }
 
-  static void removeUnused(Monitor monitor, String chardev) throws VmException {
+  static boolean removeUnused(Monitor monitor, String chardev) throws VmException {
     try {
       monitor.ask("chardev-remove", "id", chardev);
+      return true;
     } catch (RefusalException _) {
       // There is none, or a device uses it.
+      return false;
     }
   }
 
