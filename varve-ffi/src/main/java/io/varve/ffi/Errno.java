@@ -35,6 +35,7 @@ public enum Errno {
   ELOOP(40, "too many symbolic links"),
   EOVERFLOW(75, "value too large"),
   EOPNOTSUPP(95, "not supported by the file system"),
+  ESHUTDOWN(108, "the file system has evicted this host or shut down"),
   ETIMEDOUT(110, "timed out"),
   ESTALE(116, "stale file handle"),
   EREMOTEIO(121, "remote input/output error"),

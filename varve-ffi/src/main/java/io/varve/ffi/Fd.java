@@ -30,6 +30,7 @@ public final class Fd extends FdGuard implements Closeable {
   // Of fcntl(2), the same on both too.
   private static final int F_GETFL = 3;
   private static final int F_SETFL = 4;
+  private static final int F_DUPFD_CLOEXEC = 1030;
   private static final long O_NOATIME = 0x40000;
 
   private static final int RWF_NOWAIT = 8;
@@ -52,7 +53,8 @@ public final class Fd extends FdGuard implements Closeable {
 
   private final int number;
 
-  /// The descriptor for reads: the same, unless [#readDirectly] has opened a second one.
+  /// The descriptor for reads: the same, unless [#readDirectly] has opened a second one, which it
+  /// does on ceph-fuse alone.
   private volatile int readNumber;
 
   /// Set once anything was locked through this descriptor.
@@ -307,11 +309,24 @@ public final class Fd extends FdGuard implements Closeable {
   /// Makes data durable, and of the metadata what is needed to read it back.
   public void fdatasync() throws IOException {
     call("fdatasync", Kernel::fdatasync);
+    confirmFlush();
   }
 
   /// Makes data and all metadata durable; for a folder, its entries.
   public void fsync() throws IOException {
     call("fsync", Kernel::fsync);
+    confirmFlush();
+  }
+
+  /// ceph-fuse discards buffered writes when its host is evicted or the store is full, and then
+  /// flushes nothing with success. Only a `close` reports the loss, once. A starting child process
+  /// may have taken that error, so a read also proves that the host was not evicted.
+  private void confirmFlush() throws IOException {
+    if (readsDirectly()) {
+      checked(
+          "close", Kernel.close((int) call("fcntl", fd -> Kernel.fcntl(fd, F_DUPFD_CLOEXEC, 0))));
+      pread(0, ByteBuffer.allocate(1));
+    }
   }
 
   /// Makes durable whatever anyone has changed on the file system that this file lies on. Fails if

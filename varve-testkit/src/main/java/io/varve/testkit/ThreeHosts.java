@@ -74,6 +74,20 @@ public final class ThreeHosts implements Closeable {
     return line;
   }
 
+  /// The command that runs a class of the tests in a JVM of its own.
+  public static String[] java(Class<?> main, String argument) {
+    return new String[] {
+      Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+      "-XX:TieredStopAtLevel=1",
+      "-XX:+UseSerialGC",
+      "--enable-native-access=ALL-UNNAMED",
+      "-cp",
+      System.getProperty("java.class.path"),
+      main.getName(),
+      argument
+    };
+  }
+
   /// Runs a command on a host, whatever its exit code.
   public ToolRun run(int host, String... command) throws IOException {
     return ToolRun.of(command(host, command));
@@ -141,6 +155,11 @@ public final class ThreeHosts implements Closeable {
   public void readmit(int host) throws IOException {
     connect(host);
     remount(host);
+  }
+
+  /// Makes CephFS full for good. Each client finds out with its next request to the store.
+  public void fill() throws IOException {
+    control(List.of("fill")).ok();
   }
 
   /// Kills every process on the hosts.

@@ -15,7 +15,8 @@ final class SlowWay {
   /// True if the caller should read and write instead.
   static boolean helpsAfter(SystemCallException e) {
     return switch (e.errno()) {
-      case EIO, ENOMEM, EFBIG, ENOSPC, EDQUOT, EROFS, ETIMEDOUT, ESTALE, EREMOTEIO -> false;
+      case EIO, ENOMEM, EFBIG, ENOSPC, EDQUOT, EROFS, ESHUTDOWN, ETIMEDOUT, ESTALE, EREMOTEIO ->
+          false;
       default -> true;
     };
   }

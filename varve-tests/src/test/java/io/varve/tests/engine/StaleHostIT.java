@@ -21,16 +21,7 @@ class StaleHostIT {
   @TempDir Path folder;
 
   private static String[] program(String role) {
-    return new String[] {
-      Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-      "-XX:TieredStopAtLevel=1",
-      "-XX:+UseSerialGC",
-      "--enable-native-access=ALL-UNNAMED",
-      "-cp",
-      System.getProperty("java.class.path"),
-      StaleHost.class.getName(),
-      role
-    };
+    return ThreeHosts.java(StaleHost.class, role);
   }
 
   @Test
