@@ -14,6 +14,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -53,15 +54,17 @@ public final class ExportConfig {
   }
 
   /// The disks and snapshots that are exported by name.
-  public List<DiskAddress> addresses() {
+  ///
+  /// @param malformed gets a message for each line that is not an address
+  public List<DiskAddress> addresses(Consumer<String> malformed) {
     List<DiskAddress> addresses = new ArrayList<>();
     for (String word : words) {
       try {
         if (word.indexOf('/') >= 0 && !isPattern(word)) {
           addresses.add(DiskAddress.parse(word));
         }
-      } catch (InvalidRequestException _) {
-        // A line that was edited by hand, and matches no disk.
+      } catch (InvalidRequestException e) {
+        malformed.accept("%s: ignored the line '%s': %s".formatted(file, word, e.reason()));
       }
     }
     return addresses;

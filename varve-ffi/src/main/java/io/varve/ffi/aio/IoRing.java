@@ -18,6 +18,8 @@ import java.nio.channels.ClosedChannelException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +56,8 @@ public final class IoRing implements AutoCloseable {
   private static final int CQ_HEAD = 80;
   private static final int CQ_TAIL = 84;
   private static final int CQ_CQES = 100;
+
+  private static final Set<String> REPORTED = ConcurrentHashMap.newKeySet();
 
   /// The kernel lacks io_uring, or a sysctl or seccomp forbids it.
   private static volatile boolean unavailable;
@@ -121,6 +125,7 @@ public final class IoRing implements AutoCloseable {
     if (fd < 0) {
       Errno errno = Errno.of(-fd);
       unavailable = errno == Errno.ENOSYS || errno == Errno.EPERM || errno == Errno.EACCES;
+      reportFallback(errno.reason());
       return null;
     }
     unavailable = (params.getInt(FEATURES) & REQUIRED_FEATURES) != REQUIRED_FEATURES;
@@ -134,6 +139,7 @@ public final class IoRing implements AutoCloseable {
     if (rings == null || sqes == null) {
       unmap(rings);
       Kernel.close(fd);
+      reportFallback(unavailable ? "Linux is older than 5.12" : "cannot map its queues");
       return null;
     }
     // Before Linux 5.15 this fails, and the default applies.
@@ -144,6 +150,15 @@ public final class IoRing implements AutoCloseable {
       Reference.reachabilityFence(limits);
     }
     return new IoRing(fd, params, rings, sqes);
+  }
+
+  /// Logs why a caller uses threads instead of a ring, once for each reason.
+  public static void reportFallback(String reason) {
+    if (REPORTED.add(reason)) {
+      System.getLogger("io.varve.ffi")
+          .log(
+              System.Logger.Level.WARNING, "cannot use io_uring, so threads do the I/O: " + reason);
+    }
   }
 
   private static ByteBuffer structure(int bytes) {

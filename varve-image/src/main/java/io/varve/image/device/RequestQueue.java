@@ -236,8 +236,9 @@ public final class RequestQueue implements AutoCloseable {
         poller = new Poller();
       }
       ring = IoRing.open(RING_ENTRIES);
-    } catch (IOException _) {
+    } catch (IOException e) {
       // The process has no descriptor left. Workers need none.
+      IoRing.reportFallback(e.toString());
     }
     ringFailed = ring == null;
   }

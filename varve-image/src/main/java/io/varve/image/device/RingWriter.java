@@ -45,8 +45,9 @@ final class RingWriter implements AutoCloseable {
     }
     try {
       return new RingWriter(ring, new Poller());
-    } catch (IOException _) {
+    } catch (IOException e) {
       ring.close();
+      IoRing.reportFallback(e.toString());
       return null;
     }
   }

@@ -70,7 +70,7 @@ public final class SocketTable {
       return;
     }
     Set<DiskAddress> wanted = new HashSet<>(incoming);
-    wanted.addAll(config.addresses());
+    wanted.addAll(config.addresses(log));
     failures.keySet().retainAll(wanted);
     for (DiskAddress address : List.copyOf(listening.keySet())) {
       if (!wanted.contains(address)) {
