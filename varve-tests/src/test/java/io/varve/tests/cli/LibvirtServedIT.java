@@ -116,6 +116,12 @@ class LibvirtServedIT {
         }
         bed.virsh("start", "web");
 
+        if (protocol.equals("vhost")) {
+          bed.virsh("suspend", "web");
+          assertThat(bed.cli.run("vm", "snapshot", "web@m", "--memory").err())
+              .contains("is paused", "Resume it");
+          bed.virsh("resume", "web");
+        }
         JsonNode taken = bed.cli.ok("vm", "snapshot", "web@m", "--memory", "--json").json();
         assertThat(taken.get("excluded")).isEmpty();
         assertThat(taken.get("snapshots")).hasSize(2);

@@ -31,6 +31,9 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     VmState before = domain.state();
     requirePossible(before);
     Definition running = domain.now();
+    if (order.memory() != null && before != VmState.RUNNING) {
+      requireNoVhostDisk(running);
+    }
     for (NewLayer layer : layers) {
       requireUnused(running, layer);
     }
@@ -116,6 +119,17 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       throw new VmException(
           "'" + domain.name() + "' is paused: its guest cannot freeze its file systems",
           "Resume it, or omit --quiesce.");
+    }
+  }
+
+  /// After a reconnect, QEMU starts a vhost-user disk even if the guest is paused, and then saves
+  /// an outdated ring position that it cannot load.
+  private void requireNoVhostDisk(Definition running) throws VmException {
+    if (running.disks().stream().anyMatch(DefinedDisk::isVhost)) {
+      throw new VmException(
+          "'%s' is paused and has a vhost-user disk, so its memory cannot be saved reliably"
+              .formatted(domain.name()),
+          "Resume it, or omit --memory.");
     }
   }
 
