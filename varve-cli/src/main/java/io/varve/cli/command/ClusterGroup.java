@@ -12,6 +12,7 @@ import io.varve.api.cluster.FormerMember;
 import io.varve.api.cluster.JoinCluster;
 import io.varve.api.cluster.JoinToken;
 import io.varve.api.cluster.LeaveCluster;
+import io.varve.api.cluster.MemberRole;
 import io.varve.api.cluster.RebuildCluster;
 import io.varve.api.cluster.RemoveMember;
 import io.varve.api.cluster.ShowCluster;
@@ -246,8 +247,20 @@ final class ClusterGroup {
       ClusterStatus status = session.call(ClusterOperations.SHOW, new ShowCluster(session.json()));
       print(session, status);
       if (status.id() != null && !session.script() && !session.json()) {
+        session.also(takeoverHints(status));
         PoolSharingCommands.printOwners(session);
       }
+    }
+
+    private static List<String> takeoverHints(ClusterStatus status) {
+      boolean possible = status.quorum() && status.members().size() > 2;
+      return status.members().stream()
+          .filter(each -> possible && !each.alive() && !each.maintenance())
+          .filter(each -> each.role() == MemberRole.HOST)
+          .map(each ->
+              "if %s has failed with disks in use: varve host takeover %1$s --restart"
+                  .formatted(each.name()))
+          .toList();
     }
   }
 

@@ -2,6 +2,7 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolSpec;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,6 +36,10 @@ public interface SharedPools {
 
   /// The shared pools of this home, by their last known rows.
   List<SharedPool> list();
+
+  /// Why this host cannot read a pool's metadata now, and has only the last known rows; null if it
+  /// can.
+  @Nullable VarveException unavailable(String pool);
 
   /// Makes a pool shared by this home's cluster. It may be repeated.
   ///

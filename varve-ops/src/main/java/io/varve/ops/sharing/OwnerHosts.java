@@ -177,7 +177,8 @@ public final class OwnerHosts {
 
   private static String takeover(DiskOwner owner) {
     return "Check its server and the network. If it has failed for good: varve host takeover "
-        + owner.host().name();
+        + owner.host().name()
+        + " --restart";
   }
 
   private static Problem problem(DiskOwner owner, String state, String cure) {

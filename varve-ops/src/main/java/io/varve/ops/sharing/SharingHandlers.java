@@ -15,6 +15,7 @@ import io.varve.api.sharing.UnsharePool;
 import io.varve.api.sharing.UnsharedPool;
 import io.varve.api.vm.Consistency;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
@@ -53,6 +54,13 @@ public final class SharingHandlers {
   }
 
   public static List<OwnedDisk> owners(OperationContext context) {
+    SharedPools pools = SharedPools.of(context.varve());
+    for (SharedPools.SharedPool pool : pools.list()) {
+      VarveException why = pools.unavailable(pool.name());
+      if (why != null) {
+        context.warn("the owners may be outdated: %s. %s".formatted(why.reason(), why.cure()));
+      }
+    }
     OwnerHosts owners = OwnerHosts.of(context);
     return owners.inUse().stream()
         .map(owner -> owner.address().toString())

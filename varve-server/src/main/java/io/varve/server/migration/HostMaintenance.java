@@ -127,7 +127,9 @@ final class HostMaintenance {
           "host-not-empty",
           "host '%s' is marked for maintenance, and %d of its VMs have moved, but: %s"
               .formatted(host.name(), migrated.size(), String.join("; ", left)),
-          "Migrate or stop the rest, then run again: varve host maintenance " + host.name());
+          "Migrate or stop the rest, or choose their target with --to. Then run again: varve host"
+              + " maintenance "
+              + host.name());
     }
   }
 }

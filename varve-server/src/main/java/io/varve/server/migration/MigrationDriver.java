@@ -90,7 +90,9 @@ final class MigrationDriver {
           "vm-refused",
           "VM '%s' is %s"
               .formatted(vm, phase == GuestPhase.MIGRATING ? "already migrating" : "not running"),
-          phase == GuestPhase.MIGRATING ? "Wait for it." : "Start it first.");
+          phase == GuestPhase.MIGRATING
+              ? "Wait for it."
+              : "Start it with virsh on host '" + parts.owners().self().name() + "' first.");
     }
     return guest;
   }

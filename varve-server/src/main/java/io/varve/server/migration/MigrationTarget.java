@@ -11,10 +11,12 @@ import io.varve.api.migration.PeerMigrationOperations.MigrationRequest;
 import io.varve.api.migration.PeerMigrationOperations.Offer;
 import io.varve.api.migration.PeerMigrationOperations.SourceRegistration;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
+import io.varve.engine.shared.SharedPools;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.ops.cluster.PeerStream;
 import io.varve.server.disk.IncomingDisks;
@@ -22,6 +24,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -48,6 +51,7 @@ final class MigrationTarget {
     List<DiskAddress> exports = offer.exports().stream().map(DiskAddress::parse).toList();
     List<DiskAddress> disks =
         Stream.concat(files.stream(), exports.stream().map(DiskAddress::diskOnly)).toList();
+    disks.stream().map(DiskAddress::pool).distinct().forEach(this::requireReadable);
     List<Path> paths = DiskHost.of(parts.varve()).files(disks);
     String name = offer.name();
     if (name != null) {
@@ -69,6 +73,14 @@ final class MigrationTarget {
       located.put(offer.files().get(i), paths.get(i).toString());
     }
     return new Acceptance(parts.socket().toString(), located, libvirt.name());
+  }
+
+  /// An evicted host is still a live member, and still knows its pools' last rows.
+  private void requireReadable(@Nullable String pool) {
+    VarveException why = SharedPools.of(parts.varve()).unavailable(Objects.requireNonNull(pool));
+    if (why != null) {
+      throw why;
+    }
   }
 
   void serveTunnel(PeerStream stream) throws IOException {

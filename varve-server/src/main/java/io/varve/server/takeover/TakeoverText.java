@@ -22,10 +22,11 @@ public final class TakeoverText {
     }
     for (HostTakenOver.Vm vm : result.vms()) {
       String state = vm.started() ? "started on" : vm.defined() ? "defined on" : "not moved to";
-      lines.add(
-          "VM %s: %s %s%s"
-              .formatted(
-                  vm.name(), state, result.by(), vm.problem() == null ? "" : ": " + vm.problem()));
+      String rest =
+          vm.problem() != null
+              ? ": " + vm.problem()
+              : vm.started() ? "" : "; it is off until you start it there with virsh";
+      lines.add("VM %s: %s %s%s".formatted(vm.name(), state, result.by(), rest));
     }
     return lines;
   }

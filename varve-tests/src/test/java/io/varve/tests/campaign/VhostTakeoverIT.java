@@ -59,14 +59,24 @@ class VhostTakeoverIT {
     hosts.bed.block(2, 3);
     takeOver(2, 3);
     hosts.bed.connect(2);
+    requireEvictionExplained();
     hosts.bed.remount(2);
     guest.awaitOnlyCopy();
     hosts.awaitCluster();
   }
 
+  private void requireEvictionExplained() throws IOException {
+    hosts.await("the lease of h2", () -> !hosts.isDown(2, 3));
+    assertThat(hosts.patiently(() -> hosts.shell(3, "varve vm migrate shop h2")).out())
+        .contains("host 'h2' cannot take the VM", "evicted", "umount --lazy");
+    assertThat(run(2, "varve cluster status")).contains("may be outdated", "evicted");
+    assertThat(hosts.shell(2, "varve doctor main").out()).contains("evicted", "umount --lazy");
+  }
+
   private void cutPower() throws IOException {
     hosts.bed.kill(3);
     takeOver(3, 1);
+    assertThat(run(1, "varve cluster status")).contains("varve host takeover h3 --restart");
     hosts.boot(3);
     guest.awaitOnlyCopy();
     hosts.awaitCluster();

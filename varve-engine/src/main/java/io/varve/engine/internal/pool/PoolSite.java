@@ -7,6 +7,8 @@ import io.varve.engine.StoreException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.model.PoolKind;
+import io.varve.ffi.Errno;
+import io.varve.ffi.SystemCallException;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
@@ -127,6 +129,13 @@ public record PoolSite(PoolRow row) {
     try {
       found = PoolFile.read(root());
     } catch (IOException e) {
+      if (e.getCause() instanceof SystemCallException call && call.errno() == Errno.ESHUTDOWN) {
+        throw new StoreException(
+            ProblemCode.POOL_GONE,
+            "pool '%s' is not available: %s".formatted(row.name(), call.reason()),
+            Problems.REMOUNT,
+            e);
+      }
       requireRoot();
       if (!PoolFile.isIn(root())) {
         throw gone(root() + " holds no " + PoolFile.FILE_NAME);

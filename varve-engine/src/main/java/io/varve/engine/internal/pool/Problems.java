@@ -34,6 +34,10 @@ import java.util.concurrent.CancellationException;
 
 /// Translates low-level exceptions into errors that name a cause and a fix.
 public final class Problems {
+  /// The fix for a host that CephFS has evicted.
+  static final String REMOUNT =
+      "Unmount the file system on that host with 'umount --lazy', and mount it again.";
+
   private Problems() {}
 
   /// The body of an engine call.
@@ -171,6 +175,9 @@ public final class Problems {
     if (message.contains("(EMFILE)")) {
       return "Let this program open more files: 'ulimit -n 4096', or LimitNOFILE= in its systemd"
           + " unit.";
+    }
+    if (message.contains("(ESHUTDOWN)")) {
+      return REMOUNT;
     }
     if (message.contains("(EFBIG)")) {
       return "Use a file system that supports larger files, such as ext4 or XFS.";

@@ -6,6 +6,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineComponents;
@@ -60,6 +61,13 @@ final class SharedPoolsImpl implements SharedPools {
                 .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
                 .flatMap(pool -> ClusterRow.of(tx, pool.id()).map(row -> view(pool, row)).stream())
                 .toList()));
+  }
+
+  @Override
+  public @Nullable VarveException unavailable(String pool) {
+    return Problems.guard(
+            () -> Optional.ofNullable(context.rows().unavailable(parts.resolver().pool(pool))))
+        .orElse(null);
   }
 
   private static SharedPool view(PoolRow pool, ClusterRow row) {
