@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.ReadOnlyBufferException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntToLongFunction;
 
 /// An open file of Linux: a descriptor and the calls on it. Positions and lengths are bytes.
@@ -57,12 +58,22 @@ public final class Fd extends FdGuard implements Closeable {
   /// does on ceph-fuse alone.
   private volatile int readNumber;
 
+  /// The descriptor for writes: the same, unless [#enableDirect] has chosen the second one.
+  private volatile int writeNumber;
+
+  /// Counts the changes of the file's length. The file may have had one before it was opened.
+  private final AtomicInteger resizes = new AtomicInteger(1);
+
+  /// The value of [#resizes] before the last [#fsync].
+  private volatile int flushedResizes;
+
   /// Set once anything was locked through this descriptor.
   private volatile boolean locked;
 
   private Fd(int number) {
     this.number = number;
     this.readNumber = number;
+    this.writeNumber = number;
   }
 
   /// Opens `path` for reading, and as the flags say. A new file gets `mode`, cut by the umask.
@@ -170,7 +181,7 @@ public final class Fd extends FdGuard implements Closeable {
     }
     long result;
     do {
-      result = Kernel.pwrite(number, address, wanted, position);
+      result = Kernel.pwrite(writeNumber, address, wanted, position);
     } while (result == EINTR);
     return checked("pwrite", result);
   }
@@ -227,7 +238,7 @@ public final class Fd extends FdGuard implements Closeable {
       long iovecs = Scratch.get().describe(part);
       long count;
       try {
-        count = call("pwritev", fd -> Kernel.pwritev(fd, iovecs, part.count(), at));
+        count = call("pwritev", _ -> Kernel.pwritev(writeNumber, iovecs, part.count(), at));
       } finally {
         Reference.reachabilityFence(part);
       }
@@ -253,10 +264,17 @@ public final class Fd extends FdGuard implements Closeable {
         : Math.max(statx.getInt(152), statx.getInt(156));
   }
 
-  /// Sets `O_DIRECT`. Returns false if the file system refuses it.
+  /// Sets `O_DIRECT`. Returns false if the file system refuses it. No transfer may be running.
   public boolean enableDirect() throws IOException {
     setBlocking();
     long flags = call("fcntl", fd -> Kernel.fcntl(fd, F_GETFL, 0));
+    if (readsDirectly() && (flags & flag(OpenFlag.WRITE)) != 0) {
+      // ceph-fuse would keep buffering the first descriptor's writes, and may discard them.
+      int reader = readNumber;
+      writeNumber = reopen(OpenFlag.DIRECT, OpenFlag.WRITE);
+      readNumber = writeNumber;
+      Kernel.close(reader);
+    }
     try {
       call("fcntl", fd -> Kernel.fcntl(fd, F_SETFL, flags | flag(OpenFlag.DIRECT)));
       return true;
@@ -269,13 +287,17 @@ public final class Fd extends FdGuard implements Closeable {
   }
 
   /// Opens the file again with `O_DIRECT`, for all later reads. A FUSE server sees that flag only
-  /// at the open, so [#enableDirect] does not have this effect. See [PageCache].
+  /// at the open. See [PageCache].
   synchronized void readDirectly() throws IOException {
+    if (!readsDirectly()) {
+      readNumber = reopen(OpenFlag.DIRECT);
+    }
+  }
+
+  private int reopen(OpenFlag... flags) throws IOException {
     enter();
     try {
-      if (!readsDirectly()) {
-        readNumber = open(Path.of("/proc/self/fd/" + number), 0, OpenFlag.DIRECT).number;
-      }
+      return open(Path.of("/proc/self/fd/" + number), 0, flags).number;
     } finally {
       leave();
     }
@@ -298,7 +320,7 @@ public final class Fd extends FdGuard implements Closeable {
   /// Returns the descriptor's number, and keeps [#close()] waiting until [#release()].
   public int retain(boolean toWrite) throws ClosedChannelException {
     enter();
-    return toWrite ? number : readNumber;
+    return toWrite ? writeNumber : readNumber;
   }
 
   /// Ends one [#retain].
@@ -308,14 +330,21 @@ public final class Fd extends FdGuard implements Closeable {
 
   /// Makes data durable, and of the metadata what is needed to read it back.
   public void fdatasync() throws IOException {
+    if (resizes.get() != flushedResizes) {
+      // On CephFS, fdatasync does not store a length that was set without a write.
+      fsync();
+      return;
+    }
     call("fdatasync", Kernel::fdatasync);
     confirmFlush();
   }
 
   /// Makes data and all metadata durable; for a folder, its entries.
   public void fsync() throws IOException {
+    int before = resizes.get();
     call("fsync", Kernel::fsync);
     confirmFlush();
+    flushedResizes = before;
   }
 
   /// ceph-fuse discards buffered writes when its host is evicted or the store is full, and then
@@ -338,11 +367,15 @@ public final class Fd extends FdGuard implements Closeable {
   /// Sets the length; growth reads as zero.
   public void ftruncate(long length) throws IOException {
     call("ftruncate", fd -> Kernel.ftruncate(fd, length));
+    resizes.incrementAndGet();
   }
 
   /// `EOPNOTSUPP` where the file system cannot.
   public void fallocate(AllocateMode mode, long position, long length) throws IOException {
     call("fallocate", fd -> Kernel.fallocate(fd, mode.bits(), position, length));
+    if (mode == AllocateMode.RESERVE || mode == AllocateMode.ZERO_RANGE) {
+      resizes.incrementAndGet();
+    }
   }
 
   /// Start of the first data at or after `position`, -1 where only a hole or nothing follows.
@@ -462,7 +495,8 @@ public final class Fd extends FdGuard implements Closeable {
           Scratch scratch = Scratch.get();
           scratch.struct().putLong(0, fromPosition).putLong(8, position);
           long positions = scratch.structAddress();
-          return Kernel.copyFileRange(from.readNumber, positions, number, positions + 8, length);
+          return Kernel.copyFileRange(
+              from.readNumber, positions, writeNumber, positions + 8, length);
         },
         "copy_file_range");
   }
@@ -503,7 +537,7 @@ public final class Fd extends FdGuard implements Closeable {
         FileLocks.dropAll(number);
       }
       if (readsDirectly()) {
-        // Nothing was written through it, so it has no error to report.
+        // Its writes were not buffered, so it has no error to report.
         Kernel.close(readNumber);
       }
       long result = Kernel.close(number);

@@ -17,7 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
 ///   the same host, such as QEMU's with `cache=none`. Nothing drops that cache on request.
 ///
 /// Reads through a descriptor that was opened with `O_DIRECT` bypass both, at any alignment. Writes
-/// still go through the caches, which keeps those right for other programs.
+/// still go through the caches, which keeps those right for other programs, until
+/// [Fd#enableDirect].
 public final class PageCache {
   /// Asking costs a network round trip there. A reused device number only costs cache hits.
   private static final Set<Long> FUSE_DEVICES = ConcurrentHashMap.newKeySet();

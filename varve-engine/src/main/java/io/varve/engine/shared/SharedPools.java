@@ -41,6 +41,9 @@ public interface SharedPools {
   /// can.
   @Nullable VarveException unavailable(String pool);
 
+  /// The same for all pools on virtual storage, because an unread pool may be shared.
+  List<VarveException> unavailable();
+
   /// Makes a pool shared by this home's cluster. It may be repeated.
   ///
   /// @throws io.varve.engine.RefusedException if this home is in no cluster, or the pool is on

@@ -54,12 +54,8 @@ public final class SharingHandlers {
   }
 
   public static List<OwnedDisk> owners(OperationContext context) {
-    SharedPools pools = SharedPools.of(context.varve());
-    for (SharedPools.SharedPool pool : pools.list()) {
-      VarveException why = pools.unavailable(pool.name());
-      if (why != null) {
-        context.warn("the owners may be outdated: %s. %s".formatted(why.reason(), why.cure()));
-      }
+    for (VarveException why : SharedPools.of(context.varve()).unavailable()) {
+      context.warn("the owners may be outdated: %s. %s".formatted(why.reason(), why.cure()));
     }
     OwnerHosts owners = OwnerHosts.of(context);
     return owners.inUse().stream()

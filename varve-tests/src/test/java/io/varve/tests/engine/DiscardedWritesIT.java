@@ -13,6 +13,7 @@ import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -23,10 +24,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// ceph-fuse discards buffered writes when its client is evicted or the store is full, and the next
-/// `fsync` succeeds. A flush of Varve must fail.
+/// `fsync` succeeds. A flush of Varve must fail, and its direct writes must not be buffered.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class DiscardedWritesIT {
+  private static final int GROWN = 2 << 20;
+
   @TempDir static Path folder;
   private static ThreeHosts hosts;
 
@@ -61,6 +64,21 @@ class DiscardedWritesIT {
 
   @Test
   @Order(2)
+  void directWritesAndAFlushedSizeSurviveAnEviction() throws IOException {
+    Remote file = new Remote(3);
+    for (String command : List.of("direct", "write", "flush", "grow", "flush", "write")) {
+      assertThat(file.send(command)).as(command).isEqualTo("ok");
+    }
+
+    hosts.evict(3);
+
+    String script = "stat -c %s $0/3; od -An -tu1 -N1 $0/3";
+    assertThat(hosts.run(2, "sh", "-c", script, ThreeHosts.MOUNT.toString()).ok().out())
+        .isEqualToIgnoringWhitespace(GROWN + " 2");
+  }
+
+  @Test
+  @Order(3)
   void aFlushFailsAfterTheStoreBecameFull() throws IOException {
     Path other = ThreeHosts.MOUNT.resolve("other");
     hosts.run(2, "dd", "if=/dev/zero", "of=" + other, "count=1", "conv=fsync").ok();
@@ -113,10 +131,13 @@ class DiscardedWritesIT {
       try (FileStorage file =
           FileStorage.create(ThreeHosts.MOUNT.resolve(arguments[0]), LockMode.WRITER)) {
         System.out.println("open");
+        byte writes = 0;
         for (String command; (command = commands.readLine()) != null; ) {
           try {
             switch (command) {
-              case "write" -> file.write(0, ByteBuffer.allocate(4096));
+              case "write" -> file.write(0, ByteBuffer.allocate(4096).put(0, ++writes));
+              case "direct" -> assertThat(file.enableDirectIo()).isTrue();
+              case "grow" -> file.truncate(GROWN);
               case "spawn" -> new ProcessBuilder("true").start().waitFor();
               default -> file.flush();
             }

@@ -15,6 +15,12 @@ public final class CephMount {
     return mount != null && isCeph(mount);
   }
 
+  /// True if this host has mounted it with ceph-fuse.
+  public static boolean usesFuse(Path directory) throws IOException {
+    Mount mount = Mount.of(directory);
+    return mount != null && isCeph(mount) && mount.type().startsWith("fuse");
+  }
+
   private static boolean isCeph(Mount mount) {
     return mount.type().matches("ceph|fuse\\.ceph(-fuse)?");
   }

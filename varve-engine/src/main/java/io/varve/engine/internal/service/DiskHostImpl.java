@@ -7,6 +7,7 @@ import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.attach.DiskSettingsRow;
 import io.varve.engine.internal.attach.IoModeRow;
+import io.varve.engine.internal.host.CephMount;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
@@ -142,9 +143,12 @@ final class DiskHostImpl implements DiskHost {
         parts.context(), found, opened, null, () -> jobs.readerLeft(found.disk().family()));
   }
 
-  private Sources sources(Resolver.Found found) {
+  /// ceph-fuse may discard buffered writes, and the redo log would then map clusters without data.
+  private Sources sources(Resolver.Found found) throws IOException {
     IoMode.Setting mode = IoModeRow.of(parts.context(), found.site().row().id(), found.disk().id());
-    return parts.sources().withDirectIo(mode.effective() == IoMode.DIRECT);
+    return parts
+        .sources()
+        .withDirectIo(mode.effective() == IoMode.DIRECT || CephMount.usesFuse(found.site().root()));
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.EngineComponents;
@@ -34,6 +35,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Records in a pool which cluster shares it, and who the members are.
@@ -68,6 +70,14 @@ final class SharedPoolsImpl implements SharedPools {
     return Problems.guard(
             () -> Optional.ofNullable(context.rows().unavailable(parts.resolver().pool(pool))))
         .orElse(null);
+  }
+
+  @Override
+  public List<VarveException> unavailable() {
+    return Problems.guard(() -> context.read(CatalogTx::pools)).stream()
+        .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
+        .flatMap(pool -> Stream.ofNullable(context.rows().unavailable(new PoolSite(pool))))
+        .toList();
   }
 
   private static SharedPool view(PoolRow pool, ClusterRow row) {
