@@ -9,6 +9,7 @@ import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
@@ -129,6 +130,16 @@ class TakeoversTest {
     assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
     assertThat(takeovers.seize(owner, () -> {})).isFalse();
     assertThat(Attachments.of(second).isAttached(DISK)).isTrue();
+  }
+
+  @Test
+  void aSnapshotThatWaitedForTheTakeoverFreezesNoLeaks() throws IOException {
+    Takeovers takeovers = Takeovers.of(second);
+    assertThat(takeovers.seize(loseFirstHost(), () -> {})).isTrue();
+    second.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
+    takeovers.recover(DISK);
+
+    assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
   }
 
   @Test

@@ -35,8 +35,8 @@ public interface Takeovers {
   /// @throws io.varve.engine.BusyException if the owner still holds a lock on the disk
   boolean seize(DiskOwner owner, Runnable beforeCommit);
 
-  /// Recovers the interrupted operations of a seized disk, and frees its leaked clusters. Seize all
-  /// disks of a host first, because an operation may span several.
+  /// Recovers the interrupted operations of a seized disk. Seize all disks of a host first, because
+  /// an operation may span several.
   void recover(DiskAddress disk);
 
   /// The names of this home's VMs that have a stored definition.

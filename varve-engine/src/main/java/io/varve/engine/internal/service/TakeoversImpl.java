@@ -12,7 +12,6 @@ import io.varve.engine.internal.host.CephMount;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.tree.Layers;
@@ -24,8 +23,6 @@ import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ffi.Fd;
 import io.varve.ffi.PageCache;
-import io.varve.image.qcow2.check.RepairMode;
-import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -124,11 +121,6 @@ final class TakeoversImpl implements Takeovers {
               LayerRow top = Layers.active(context, found.disk());
               for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
                 dropStalePages(found.site().file(layer));
-              }
-              Path active = found.site().file(top);
-              // A platform may have started the VM already.
-              if (!ImageUse.of(active).read()) {
-                LayerFiles.repair(active, RepairMode.LEAKS);
               }
               return true;
             });
