@@ -21,6 +21,7 @@ import io.varve.image.chain.side.FamilyMap;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
 import java.util.UUID;
@@ -246,6 +247,52 @@ class LiveSnapshotTest {
       assertThat(bed.layerFiles()).hasSize(1 + names().size());
       vm = new FakeVm("shop-" + root.getFileName(), file());
     }
+  }
+
+  /// Crashes between the VM's switch and the freeze. Returns the old layer.
+  private Path crashAfterSwitch() {
+    Path old = file();
+    assertThat(
+            bed.diesBefore(
+                "freeze",
+                varve -> varve.snapshots().create(at("d"), "one", SnapshotKindChoice.AUTO)))
+        .isTrue();
+    return old;
+  }
+
+  @Test
+  void aVmThatWasStartedOnTheOldLayerKeepsItsWrites() throws IOException {
+    Path old = crashAfterSwitch();
+    vm.close();
+    FileTime time = Files.getLastModifiedTime(old);
+    vm = new FakeVm("shop-" + root.getFileName(), old);
+    vm.write("vda", 0, 7, BLOCK);
+    vm.close();
+    Files.setLastModifiedTime(old, time);
+
+    assertThat(names()).isEmpty();
+    assertThat(bed.read("d", 0)).isEqualTo(7);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void theAdministratorChoosesIfBothLayersSeemWritten(boolean keepsNew) throws IOException {
+    Path old = crashAfterSwitch();
+    Path next = vm.file("vda");
+    vm.write("vda", 0, 7, BLOCK);
+    vm.close();
+    Files.setLastModifiedTime(next, FileTime.fromMillis(0));
+    assertThatExceptionOfType(BusyException.class)
+        .isThrownBy(this::file)
+        .satisfies(e -> assertThat(e.cure()).contains("touch " + next));
+
+    if (keepsNew) {
+      Files.setLastModifiedTime(next, Files.getLastModifiedTime(old));
+    } else {
+      Files.move(next, root.resolve("away"));
+    }
+    assertThat(file()).isEqualTo(keepsNew ? next : old);
+    assertThat(bed.read("d", 0)).isEqualTo(keepsNew ? 7 : 1);
   }
 
   @Test

@@ -51,6 +51,7 @@ class VmResolutionTest {
       assertThat(VmRollbacks.of(bed.varve).preview("shop", "one", RESTART).effect())
           .isEqualTo(Effect.RESTART);
       assertThat(bed.varve.vms().previewDelete("shop", "one")).containsOnlyKeys(at("p/a"));
+      assertThat(VmRollbacks.of(bed.varve).inspect("shop").disks()).hasSize(1);
 
       assertThat(record).hasContent(registered);
       assertThat(PoolContents.ofFiles(bed.folder)).isEqualTo(pool);

@@ -49,6 +49,8 @@ final class WorkAfterCrashTest {
     bed.write("d", 0, 1, BLOCK);
     bed.varve.snapshots().create(at("d"), "s", SnapshotKindChoice.AUTO);
     bed.write("d", 0, 2, BLOCK);
+    // Allocated, so that a write there does not change the file's size.
+    bed.write("d", MIB, 2, BLOCK);
     file = bed.varve.disks().show(at("d")).file();
   }
 
@@ -61,11 +63,11 @@ final class WorkAfterCrashTest {
     assertThat(bed.diesBefore(step, verb)).as("died before %s", step).isTrue();
   }
 
-  /// As a VM that comes up some time after the crash.
+  /// Writes as a VM does, and hides it from the modification time.
   private void work() throws IOException {
+    FileTime before = Files.getLastModifiedTime(file);
     workAtOnce();
-    long later = Files.getLastModifiedTime(file).toMillis() + 60_000;
-    Files.setLastModifiedTime(file, FileTime.fromMillis(later));
+    Files.setLastModifiedTime(file, before);
   }
 
   private void workAtOnce() throws IOException {
@@ -230,25 +232,19 @@ final class WorkAfterCrashTest {
     assertThat(bed.varve.disks().path(at("d"))).exists();
   }
 
-  /// As above: the VM's disk is not to be put on another layer, nor deleted, beneath it.
   @Test
-  void aCutVerbWaitsForAVmThatHasTheOldFileOpen() throws IOException {
+  void anInterruptedRevertOrDeleteIsRolledBackUnderAVm() throws IOException {
     diesBefore("drop", varve -> varve.snapshots().revert(at("d@s"), null));
-    requireWaitsForVm();
+    requireVmKeepsItsFile();
     diesBefore("unlink", varve -> varve.disks().delete(at("d"), true));
-    requireWaitsForVm();
+    requireVmKeepsItsFile();
   }
 
-  private void requireWaitsForVm() throws IOException {
+  private void requireVmKeepsItsFile() throws IOException {
     try (FileStorage _ = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER)) {
-      List<Path> files = bed.layerFiles();
-      assertThatExceptionOfType(BusyException.class)
-          .isThrownBy(() -> bed.varve.disks().path(at("d")));
-      assertThat(bed.layerFiles()).isEqualTo(files);
+      assertThat(bed.varve.disks().path(at("d"))).isEqualTo(file);
     }
-    work();
-    assertThat(bed.varve.disks().path(at("d"))).isEqualTo(file);
-    assertThat(bed.read("d", MIB)).isEqualTo(7);
+    assertThat(bed.read("d", 0)).isEqualTo(2);
     requireHealthy();
   }
 

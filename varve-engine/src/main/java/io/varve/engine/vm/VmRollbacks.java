@@ -46,6 +46,9 @@ public interface VmRollbacks {
   /// @param changes those that [#run] would make to the stored definition
   record Preview(Effect effect, List<VmCloneChange> changes) {}
 
+  /// Returns the VM as [io.varve.engine.Vms#show] does, but does not update its record.
+  VmView inspect(String vm);
+
   /// Plans a revert as [#run] does, and writes nothing. A refusal is thrown if the request is for
   /// memory or a definition, and is [Effect#REFUSED] otherwise.
   ///

@@ -45,7 +45,7 @@ final class VmReverts {
     }
     this.request = request;
     this.varve = context.varve();
-    this.before = VmHandlers.audited(varve.vms().show(request.vm()), context);
+    this.before = VmHandlers.audited(VmRollbacks.of(varve).inspect(request.vm()), context);
     this.disks = disks(before);
     this.state = new PreRevertState(varve, disks);
     boolean mayResume = VmResults.isActive(before) && !request.restart() && hasMemory(before);

@@ -344,7 +344,7 @@ public final class AttachmentStore {
 
   private void mark(Resolver.Found disk) throws IOException {
     try {
-      UnwrittenMark.set(activeFile(disk));
+      AutoclearBit.UNWRITTEN.set(activeFile(disk));
     } catch (ImageInUseException _) {
       // Another program has the disk now, so it rightly counts as changed.
     }
@@ -362,7 +362,7 @@ public final class AttachmentStore {
     return now != null
         && now.content() == Attachment.Content.UNCHANGED
         && context.read(tx -> tx.disk(now.disk())).isPresent()
-        && UnwrittenMark.isSet(activeFile(resolver.again(now.disk(), now.export())));
+        && AutoclearBit.UNWRITTEN.isSet(activeFile(resolver.again(now.disk(), now.export())));
   }
 
   /// See [Attachments#reinstate]. The caller holds the family's exclusive lock.

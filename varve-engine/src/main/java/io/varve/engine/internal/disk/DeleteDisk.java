@@ -10,7 +10,6 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.merge.RetireLayer;
-import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -22,6 +21,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.NodeRole;
+import io.varve.image.CorruptImageException;
 import io.varve.image.ImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -41,10 +41,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Permanently deletes a disk. Layers that clones depend on are retired, and the others are
-/// removed. Recovery rolls forward, unless a VM wrote to the disk before the first file was
-/// removed.
+/// removed. The commit point is the removal of the active layer, which comes first: until then, a
+/// VM can start on the disk.
 public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
-  /// @param stamp the active layer's stamp
+  /// @param stamp unused; earlier releases read it
   record Deleted(UUID disk, @Nullable String stamp) {}
 
   public DeleteDisk(Context context, Journal journal) {
@@ -69,7 +69,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
             .flatMap(List::stream)
             .filter(layer -> layer.role() == NodeRole.DELETED)
             .count();
-    Deleted deleted = new Deleted(disk.id(), LayerFiles.stamp(active(site, disk)));
+    Deleted deleted = new Deleted(disk.id(), null);
     long freed = run(site, disk.family(), deleted).freed();
     List<String> notes = new ArrayList<>();
     if (!fate.kept.isEmpty()) {
@@ -194,8 +194,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   protected void list(Steps steps, Deleted it) {
     DiskRow disk = context.read(tx -> Layers.requireDisk(tx, it.disk));
     Fate fate = fate(disk);
-    steps.commitPoint(
-        () -> !steps.crashed() || !OldLayer.isWorkedWith(active(steps.site(), disk), it.stamp));
+    steps.commitPoint(() -> !steps.crashed() || !isImage(active(steps.site(), disk)));
     // Remove the active layer first, so that no VM can start on a partly deleted disk.
     unlink(steps, fate, row -> row.id().equals(disk.activeLayer()));
     steps.relabelUnlessOpen(
@@ -228,6 +227,16 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
       tx.deleteDeleted(layer.id());
     }
     tx.deleteDisk(disk);
+  }
+
+  /// False for a deleted file, and for a block device that has been wiped.
+  private static boolean isImage(Path file) throws IOException {
+    try {
+      LayerFiles.openToLook(file).close();
+      return true;
+    } catch (NoSuchFileException | WrongFormatException | CorruptImageException _) {
+      return false;
+    }
   }
 
   /// The active layer's file, which may have any name on external storage.

@@ -12,24 +12,22 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes a disk with an undelete period, without removing any layer. The disk is deleted once its
-/// active layer's header is marked as deleted. Recovery after a crash rolls forward, unless a VM
-/// has written to the disk since.
+/// active layer's header is marked as deleted. Recovery rolls back before that, or if a VM has
+/// written to the disk since.
 public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn> {
-  /// @param stamp the active layer's stamp
+  /// @param stamp unused; earlier releases read it
   record Withdrawn(
       UUID disk,
       String name,
@@ -73,7 +71,7 @@ public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn
             snapshots.stream().map(LayerRow::id).toList(),
             context.now(),
             until,
-            LayerFiles.stamp(found.site().file(active))));
+            null));
   }
 
   @Override
@@ -81,10 +79,8 @@ public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn
     Path file = steps.file(it.active);
     steps
         .onRollback(null, () -> OldLayer.thaw(file, it.active))
-        .commitPoint(() ->
-            steps.crashed()
-                ? Files.exists(file) && !OldLayer.isUsedSince(file, it.stamp)
-                : steps.hasIdentity(it.active, it::of))
+        .commitPoint(
+            () -> steps.hasIdentity(it.active, it::of) && !OldLayer.mayBeWritten(file, null))
         .relabelUnlessOpen(
             "mark", it.snapshots, RetireLayer.gone(it.until, it.when), VarveIdentity::undeleted)
         .relabel("withdraw", it.active, it::of)

@@ -118,7 +118,7 @@ public final class VmConnector {
   }
 
   /// Like [#connectGuest], but does not record that the hypervisor has renamed the VM.
-  Runner findGuest(String name) throws IOException {
+  public Runner findGuest(String name) throws IOException {
     VmRegistry.Entry entry = registry.require(name);
     return entry.hasDefinition() ? locator.find(entry) : connectGuest(name);
   }

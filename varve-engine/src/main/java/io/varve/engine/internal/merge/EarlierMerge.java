@@ -10,6 +10,8 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 
@@ -92,9 +94,14 @@ final class EarlierMerge {
   /// A fingerprint that detects changes to the top layer between runs. It always includes the
   /// virtual size, because some cursor values are relative to the end of the disk.
   private static String fingerprint(PoolSite site, LayerRow top, int kept) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(top))) {
+    Path file = site.file(top);
+    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
       return kept > 0
-          ? layer.size() + " " + LayerFiles.stamp(site.file(top))
+          ? layer.size()
+              + " "
+              + Files.size(file)
+              + " "
+              + Files.getLastModifiedTime(file).toInstant()
           : String.valueOf(layer.size());
     }
   }

@@ -1,38 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.open;
 
+import io.varve.engine.internal.attach.AutoclearBit;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
 import org.jspecify.annotations.Nullable;
 
 /// Recovery checks for a disk's previous active layer. After a crash, a VM may be started from the
 /// old path, and its writes must not be lost.
 public final class OldLayer {
+  private static final String SEALED = "sealed";
+  private static final String CHECKSUM = "crc32c ";
+
   private OldLayer() {}
 
-  /// True if the layer has been written since the intent and is still marked active.
+  /// Prepares to detect writes to an active layer, and returns the stamp for the intent. It seals
+  /// the layer. Version 2 of qcow2 has no seal, so its stamp is a checksum of the file.
   ///
-  /// @param stamp the file's stamp from the intent, or null
-  public static boolean isWorkedWith(Path file, @Nullable String stamp) throws IOException {
-    return stamp != null
-        && Files.exists(file)
-        && !stamp.equals(LayerFiles.stamp(file))
+  /// @throws io.varve.image.ImageInUseException if another program has the layer open
+  public static String watch(Path file) throws IOException {
+    return AutoclearBit.SEAL.set(file) ? SEALED : checksum(file);
+  }
+
+  /// True if [#watch] returned this stamp. Earlier releases stored a modification time.
+  public static boolean isWatched(@Nullable String stamp) {
+    return stamp != null && (stamp.equals(SEALED) || stamp.startsWith(CHECKSUM));
+  }
+
+  /// True if the stamp proves that no other program has written to the layer.
+  public static boolean isUnwritten(Path file, @Nullable String stamp) throws IOException {
+    return SEALED.equals(stamp)
+        ? AutoclearBit.SEAL.isSet(file)
+        : isWatched(stamp) && checksum(file).equals(stamp);
+  }
+
+  private static String checksum(Path file) throws IOException {
+    try (CheckedInputStream in = new CheckedInputStream(Files.newInputStream(file), new CRC32C())) {
+      in.transferTo(OutputStream.nullOutputStream());
+      return CHECKSUM + in.getChecksum().getValue();
+    }
+  }
+
+  /// True if the layer exists and its header marks it as active.
+  public static boolean isActive(Path file) throws IOException {
+    return Files.exists(file)
         && LayerFiles.identity(file)
             .filter(own -> own.role() == VarveIdentity.Role.ACTIVE)
             .isPresent();
   }
 
-  /// Like [#isWorkedWith], but also detects writes after freezing, which does not stop a VM that
-  /// runs as root.
-  public static boolean isUsedSince(Path file, @Nullable String stamp) throws IOException {
-    if (!Files.exists(file) || isWorkedWith(file, stamp)) {
-      return Files.exists(file);
+  /// True if a VM may have written to the layer: it is active and the stamp does not exclude that,
+  /// or it is frozen and its seal is broken. Freezing does not stop a VM that runs as root.
+  public static boolean mayBeWritten(Path file, @Nullable String stamp) throws IOException {
+    if (!Files.exists(file)) {
+      return false;
+    }
+    if (isActive(file)) {
+      return !isUnwritten(file, stamp);
     }
     try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
       return layer.isWorkedWith();

@@ -127,13 +127,6 @@ public final class LayerFiles {
     }
   }
 
-  /// The file's size and modification time, or null if it is missing.
-  public static @Nullable String stamp(Path file) throws IOException {
-    return Files.isRegularFile(file)
-        ? Files.size(file) + " " + Files.getLastModifiedTime(file).toInstant()
-        : null;
-  }
-
   /// Returns true if the file exists and has this identity.
   public static boolean isLayer(Path file, UUID id) throws IOException {
     if (!Files.exists(file)) {

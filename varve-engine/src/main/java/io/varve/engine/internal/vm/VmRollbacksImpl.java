@@ -53,6 +53,14 @@ record VmRollbacksImpl(
   }
 
   @Override
+  public VmView inspect(String vm) {
+    return Problems.guard(() -> {
+      disks.settle(null);
+      return views.inspect(connector.registry().requireListed(vm));
+    });
+  }
+
+  @Override
   public Preview preview(String vm, String snapshot, Spec spec) {
     return Problems.guard(() -> {
       RevertPlan plan = plan(disks.look(vm), snapshot, spec);

@@ -45,26 +45,32 @@ public final class VmViews {
   }
 
   VmView view(VmRegistry.Entry known) throws IOException {
-    return VmRedaction.redact(context, view(known, snapshots.byMember()));
+    return VmRedaction.redact(context, view(known, snapshots.byMember(), true));
+  }
+
+  /// Like [#view], but does not update the VM's recorded address and disks.
+  VmView inspect(VmRegistry.Entry known) throws IOException {
+    return VmRedaction.redact(context, view(known, snapshots.byMember(), false));
   }
 
   List<VmView> views(List<VmRegistry.Entry> entries) throws IOException {
     Map<UUID, SavedVmState> states = entries.isEmpty() ? Map.of() : snapshots.byMember();
     List<VmView> views = new ArrayList<>();
     for (VmRegistry.Entry entry : entries) {
-      views.add(VmRedaction.redact(context, view(entry, states)));
+      views.add(VmRedaction.redact(context, view(entry, states, true)));
     }
     return views;
   }
 
-  private VmView view(VmRegistry.Entry known, Map<UUID, SavedVmState> states) throws IOException {
+  private VmView view(VmRegistry.Entry known, Map<UUID, SavedVmState> states, boolean records)
+      throws IOException {
     String name = known.name();
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = records ? connector.connectGuest(name) : connector.findGuest(name)) {
       Machine machine = disks.read(runner);
       // Connecting records the new address of a renamed VM.
       VmRegistry.Entry entry = connector.registry().require(name);
       boolean throughServer = !entry.address().equals(entry.guestAddress());
-      if (entry.hasDefinition() && !throughServer) {
+      if (records && entry.hasDefinition() && !throughServer) {
         disks.recordDisks(machine);
       }
       String problem = EngineCall.unfinished(name);

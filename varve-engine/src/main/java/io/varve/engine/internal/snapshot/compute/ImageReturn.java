@@ -1,36 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot.compute;
 
+import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.NewImage;
+import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
 
-/// How far an image came on its way back to a snapshot inside it, where the operation was cut
-/// short.
+/// The state of an image after an interrupted revert to one of its compute snapshots.
 enum ImageReturn {
-  /// Nothing has changed the file.
+  /// The image is unchanged.
   NOT_BEGUN,
-  /// It has to be repaired, and the way back be taken anew.
+  /// The image must be repaired and reverted again.
   HALFWAY,
-  /// The disk is what it was at the snapshot.
+  /// The disk has the snapshot's content.
   BACK,
-  /// A VM has written to the disk since, and that is not to be lost.
+  /// A VM may have written to the disk since, and those writes must not be lost.
   WORKED_WITH;
 
-  /// @param snapshot its name
-  /// @param stamp of the file before the operation, see [LayerFiles#stamp]; null if nobody took it
-  static ImageReturn of(Path file, String snapshot, @Nullable String stamp) throws IOException {
-    if (stamp == null || stamp.equals(LayerFiles.stamp(file))) {
-      return NOT_BEGUN;
-    }
+  /// The intent's flag for a disk that had the snapshot's content before the operation.
+  static final String AT_SNAPSHOT = "atSnapshot";
+
+  static ImageReturn of(Path file, Args intent) throws IOException {
+    String stamp = intent.textOrNull("stamp");
     try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
       if (layer.info().dirty()) {
-        return HALFWAY;
+        // A VM with lazy refcounts sets the flag too.
+        return OldLayer.isWatched(stamp) && !OldLayer.isUnwritten(file, stamp)
+            ? WORKED_WITH
+            : HALFWAY;
       }
-      return layer.snapshots().isDisk(NewImage.of(layer).named(snapshot)) ? BACK : WORKED_WITH;
+      if (isAt(layer, intent.text("name"))) {
+        return intent.flag(AT_SNAPSHOT) ? NOT_BEGUN : BACK;
+      }
+      return OldLayer.isUnwritten(file, stamp) ? NOT_BEGUN : WORKED_WITH;
     }
+  }
+
+  static boolean isAt(Qcow2Layer layer, String snapshot) throws IOException {
+    return layer.snapshots().isDisk(NewImage.of(layer).named(snapshot));
   }
 }

@@ -7,6 +7,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.NewImage;
+import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.UnknownReaders;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// Recovery goes forward once an image has changed. It leaves all as they are if a VM has worked
 /// with one of them since.
 public final class RevertInside extends StepListOperation<RevertInside.Reverted> {
-  /// @param stamp of the image before the operation
+  /// @param stamp see [OldLayer#watch]; null for a single disk
   record Reverted(
       UUID disk, UUID group, String file, UUID layer, String name, @Nullable String stamp) {}
 
@@ -52,12 +53,16 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
     for (Resolver.Found found : disks) {
       LayerRow active = Layers.active(context, found.disk());
       Path file = found.site().file(active);
-      // Before the stamp is taken: recovery would mistake this change for a write by a VM.
-      removeBitmaps(file, active.id());
-      Reverted it =
-          new Reverted(
-              found.disk().id(), group, active.file(), active.id(), name, LayerFiles.stamp(file));
+      boolean atSnapshot;
+      try (Qcow2Layer layer = LayerFiles.openActive(file, active.id())) {
+        // Dirty bitmaps cannot record a revert. Without them, the next backup is a full one.
+        layer.bitmaps().removeAll();
+        atSnapshot = ImageReturn.isAt(layer, name);
+      }
+      String stamp = disks.size() > 1 ? OldLayer.watch(file) : null;
+      Reverted it = new Reverted(found.disk().id(), group, active.file(), active.id(), name, stamp);
       parts.add(part(found.site(), found.disk().family(), it));
+      parts.getLast().args().with(ImageReturn.AT_SNAPSHOT, atSnapshot);
       files.note(parts.getLast().args(), context.newId());
     }
     runAll(this, parts, first -> first.step("files", () -> files.prepare(parts)));
@@ -70,24 +75,19 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
         .onRollback(null, () -> ReturnFiles.undo(steps.args()))
         .commitPoint(() ->
             steps.group().goesForward(RevertInside::anyHasChanged)
-                && ImageReturn.of(file, it.name, it.stamp) != ImageReturn.WORKED_WITH);
+                && ImageReturn.of(file, steps.args()) != ImageReturn.WORKED_WITH);
     if (steps.crashed()) {
       steps.step(null, () -> OfflineComputeSnapshot.repair(file));
     }
     steps
         .step("change", () -> apply(file, it))
+        // Disks that were at the snapshot already do not show that the revert has begun.
+        .step(null, () -> steps.group().goesForward(_ -> true))
         .step(null, () -> ReturnFiles.finish(steps.args()))
         .commit(() -> {
           NewImage now = NewImage.of(file);
           return ComputeRecords.applied(it.disk, now, now.named(it.name));
         });
-  }
-
-  /// Dirty bitmaps cannot record a revert. Without them, the next backup is a full one.
-  private static void removeBitmaps(Path file, UUID id) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openActive(file, id)) {
-      layer.bitmaps().removeAll();
-    }
   }
 
   private static void apply(Path file, Reverted it) throws IOException {
@@ -100,11 +100,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
   private static boolean anyHasChanged(List<IntentGroup.Left> all) throws IOException {
     boolean any = false;
     for (IntentGroup.Left each : all) {
-      ImageReturn reached =
-          ImageReturn.of(
-              each.site().file(each.args().text("file")),
-              each.args().text("name"),
-              each.args().textOrNull("stamp"));
+      ImageReturn reached = ImageReturn.of(each.site().file(each.args().text("file")), each.args());
       if (reached == ImageReturn.WORKED_WITH) {
         return false;
       }

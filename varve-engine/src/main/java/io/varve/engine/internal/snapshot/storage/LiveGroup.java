@@ -4,7 +4,6 @@ package io.varve.engine.internal.snapshot.storage;
 import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.internal.attach.UnwrittenMark;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Steps;
@@ -15,7 +14,6 @@ import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
@@ -26,19 +24,21 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import io.varve.image.ImageInUseException;
-import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The disks of a VM on which one operation is at work, of which some may be dealt with already.
-/// What each intent holds besides its own disk: `group`, all disks; `vm` and `device`; and, once it
-/// is clear whether the VM went along, `stamp` of the old layer as it was then.
+/// The disks of a VM that one operation changes. Recovery may have finished some of them.
+///
+/// Each intent records `group` (all disks), `vm` and `device`. It also records `stamp`, if the old
+/// layer is watched for writes.
 final class LiveGroup {
   /// One disk: the layer that the VM wrote to, and the one that it is to write to.
   record Member(UUID pool, UUID old, UUID next) {
@@ -65,7 +65,8 @@ final class LiveGroup {
     }
   }
 
-  private static final String MARKED = "marked";
+  /// How long a VM may take to close its old layer, which writes to it.
+  private static final Duration LONGEST_CLOSE = Duration.ofSeconds(5);
 
   private final Context context;
   private final IntentGroup group;
@@ -106,21 +107,29 @@ final class LiveGroup {
     }
   }
 
-  /// Whether the VM went along with the operation, or all disks at rest did. The first one that is
-  /// looked at decides for all.
+  /// True if the VM has switched to the new layers, or all disks of a stopped VM have. The first
+  /// disk that is recovered decides for all.
   boolean switched(Steps.Condition question) throws IOException {
-    return group.goesForward(
-        _ -> {
-          for (Member member : members()) {
-            member.site(context).requirePresent();
-          }
-          return question.holds();
-        },
-        LiveGroup::stamped);
+    return group.goesForward(_ -> ask(question));
   }
 
-  /// Replays what a server left when it was killed during the switch. This precedes the decision,
-  /// so that the change of an old layer cannot be mistaken for the work of a VM.
+  /// Decides again after a crash, unless a disk is finished or its pool is not mounted. A VM may
+  /// have been started on the old layers since the decision was recorded.
+  void reconsider(Steps.Condition question) throws IOException {
+    if (left().size() == args.list("group").size()
+        && members().stream().allMatch(each -> Files.exists(each.file(context, each.old())))) {
+      group.decide(ask(question), IntentGroup.Left::args);
+    }
+  }
+
+  private boolean ask(Steps.Condition question) throws IOException {
+    for (Member member : members()) {
+      member.site(context).requirePresent();
+    }
+    return question.holds();
+  }
+
+  /// Replays what a server left when it was killed during the switch.
   void replayOldLayers() throws IOException {
     for (Member member : members()) {
       Path old = member.file(context, member.old());
@@ -130,63 +139,55 @@ final class LiveGroup {
     }
   }
 
-  /// Notes that they did.
+  /// Records that the disks have switched.
   void decide() throws IOException {
-    group.decide(true, LiveGroup::stamped);
+    group.decide(true, IntentGroup.Left::args);
   }
 
-  /// Like [#decide()], for a VM that has closed the old layers. They get an [UnwrittenMark], which
-  /// shows [#isWorkedWith] whether any program has opened them for writing since.
+  /// Records that the disks of another group of the same operation have switched.
+  void decide(String otherGroup) throws IOException {
+    group.other(otherGroup).decide(true, IntentGroup.Left::args);
+  }
+
+  /// Like [#decide()], for a VM that has closed the old layers, so that they can be watched.
   void decideClosed() throws IOException {
-    group.decide(true, LiveGroup::marked);
+    group.decide(true, LiveGroup::watched);
   }
 
-  private static Args marked(IntentGroup.Left each) throws IOException {
-    Path old = each.site().file(PoolSite.fileName(each.args().id("layer")));
+  private static Args watched(IntentGroup.Left each) throws IOException {
     try {
-      UnwrittenMark.set(old);
+      Path old = each.site().file(PoolSite.fileName(each.args().id("layer")));
+      return each.args().with("stamp", OldLayer.watch(old));
     } catch (ImageInUseException _) {
       // The step that deletes or freezes the layer reports that.
-      return stamped(each);
+      return each.args();
     }
-    return stamped(each).with(MARKED, UnwrittenMark.isSet(old));
   }
 
-  /// Notes that the disks of another group of the same operation have switched.
-  void decide(String otherGroup) throws IOException {
-    group.other(otherGroup).decide(true, LiveGroup::stamped);
-  }
-
-  private static Args stamped(IntentGroup.Left each) throws IOException {
-    UUID old = each.args().idOrNull("layer");
-    return old == null
-        ? each.args()
-        : each.args().with("stamp", LayerFiles.stamp(each.site().file(PoolSite.fileName(old))));
-  }
-
-  /// True if a VM has worked with the old layer of the disk of these args after it had switched:
-  /// one that was started by an old path. An operation that was killed while it froze the layer,
-  /// and a VM that closed it, have written to it too. So that alone tells nothing while the VM
-  /// writes to the next layer, or did so later.
-  boolean isWorkedWith(PoolSite site) throws IOException {
+  /// True if this disk must stay on its old layer although the VM had switched: a VM has written to
+  /// that layer since, or the administrator has removed the new one.
+  ///
+  /// Nothing can mark a layer while QEMU writes to it, so after a crash directly after the switch,
+  /// only the modification times can hint at later writes. They prove nothing, and choose neither
+  /// layer.
+  ///
+  /// @throws BusyException if both layers seem to have been written, until the administrator
+  ///   chooses
+  boolean staysOnOldLayer(PoolSite site, VmConnector connector) throws IOException {
     Path old = site.file(PoolSite.fileName(args.id("layer")));
     Path next = site.file(PoolSite.fileName(args.id("next")));
-    if (Files.exists(next) && ImageUse.of(next).written()) {
+    if (!OldLayer.isActive(old) || (Files.exists(next) && ImageUse.of(next).written())) {
       return false;
     }
-    for (IntentGroup.Left each : left()) {
-      if (isThis(each) && each.args().flag(MARKED)) {
-        // Deleting or freezing the layer removes the mark, too.
-        return Files.exists(old)
-            && !UnwrittenMark.isSet(old)
-            && LayerFiles.identity(old)
-                .filter(own -> own.role() == VarveIdentity.Role.ACTIVE)
-                .isPresent();
-      }
-      if (isThis(each)) {
-        return OldLayer.isWorkedWith(old, each.args().textOrNull("stamp"))
-            && (!Files.exists(next) || TakeSnapshot.isWorkedWith(old, next));
-      }
+    String stamp = args.textOrNull("stamp");
+    if (!Files.exists(next) || OldLayer.isWatched(stamp)) {
+      return !Files.exists(next) || !OldLayer.isUnwritten(old, stamp);
+    }
+    Instant closed = Files.getLastModifiedTime(next).toInstant().plus(LONGEST_CLOSE);
+    if (Files.getLastModifiedTime(old).toInstant().isAfter(closed)
+        && !isServed(connector)
+        && LiveSwitch.holdsData(next)) {
+      throw LiveSwitch.diverged(next);
     }
     return false;
   }

@@ -73,10 +73,8 @@ final class LiveSwitch {
 
   private boolean anyHoldsData() throws IOException {
     for (LiveGroup.Member member : group.members()) {
-      try (Qcow2Layer layer = LayerFiles.openToLook(next(member))) {
-        if (FileFacts.holdsAnything(layer)) {
-          return true;
-        }
+      if (holdsData(next(member))) {
+        return true;
       }
     }
     return false;
@@ -92,19 +90,30 @@ final class LiveSwitch {
     if (!Files.exists(layer)) {
       return;
     }
-    boolean open = isOpen(layer);
-    boolean written;
-    try (Qcow2Layer opened = LayerFiles.openToLook(layer)) {
-      written = FileFacts.holdsAnything(opened);
+    if (isOpen(layer)) {
+      throw new BusyException(
+          ProblemCode.BUSY, layer + " is still open in a VM", "Shut the VM down, then try again.");
     }
-    if (open || written) {
+    if (holdsData(layer)) {
       throw new BusyException(
           ProblemCode.BUSY,
-          layer + (open ? " is still open in a VM" : " holds data, and so does its backing file"),
-          open
-              ? "Shut the VM down, then try again."
-              : "A VM was started with an old path and wrote to the backing file. To continue"
-                  + " with that file, move this one out of the pool's directory.");
+          layer + " holds data, and so does its backing file",
+          "A VM was started with an old path and wrote to the backing file. To continue"
+              + " with that file, move this one out of the pool's directory.");
     }
+  }
+
+  static boolean holdsData(Path layer) throws IOException {
+    try (Qcow2Layer opened = LayerFiles.openToLook(layer)) {
+      return FileFacts.holdsAnything(opened);
+    }
+  }
+
+  static BusyException diverged(Path next) {
+    return new BusyException(
+        ProblemCode.BUSY,
+        next + " holds data, but the disk's previous file was modified later",
+        "If a VM was started with the previous path, move this file out of the pool's directory"
+            + " to continue with that one. If none was, run 'touch %s'.".formatted(next));
   }
 }

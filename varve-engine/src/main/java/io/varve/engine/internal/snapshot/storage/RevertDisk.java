@@ -44,17 +44,17 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Reverts a disk to a storage snapshot. It gets an empty overlay on the snapshot's layer: once
-/// that is complete the disk is reverted, because of two active layers of a disk the newer one
-/// counts. The old one is kept as a snapshot, or deleted.
+/// Reverts a disk to a storage snapshot: it gets an empty overlay on the snapshot's layer. The old
+/// active layer is then kept as a snapshot, or deleted.
 ///
-/// Recovery asks whether the overlay is complete, and the old layer as it was: if so it goes on,
-/// else the overlay goes.
+/// Recovery completes the revert if the overlay exists and no VM can have written to the old layer.
+/// Otherwise it deletes the overlay. Only the old layers of a group are watched for writes, because
+/// a single disk can always be rolled back while its old layer is active.
 public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param old that took the writes, null if it is missing
   /// @param next that takes them from then on
   /// @param keep what the present state is kept as, with the id `snapshot`; null to let it go
-  /// @param stamp of the old layer
+  /// @param stamp see [OldLayer#watch]; null for a single disk
   record Reverted(
       UUID disk,
       @Nullable UUID old,
@@ -73,7 +73,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   public void revert(Resolver.Found found, LayerRow target, @Nullable String keepAs)
       throws IOException {
     PoolSite site = found.site();
-    Reverted it = prepare(found, target, keepAs);
+    Reverted it = prepare(found, target, keepAs, false);
     run(
         site,
         found.disk().family(),
@@ -87,8 +87,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
                 }));
   }
 
-  /// Looks whether it can be reverted. Returns what the intent holds.
-  private Reverted prepare(Resolver.Found found, LayerRow target, @Nullable String keepAs)
+  /// Checks that the disk can be reverted, and returns the intent.
+  private Reverted prepare(
+      Resolver.Found found, LayerRow target, @Nullable String keepAs, boolean inGroup)
       throws IOException {
     DiskRow disk = found.disk();
     PoolSite site = found.site();
@@ -116,7 +117,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         keepAs,
         keepAs == null ? null : context.newId(),
         when,
-        old == null || isDestroyed(site.file(old)) ? null : LayerFiles.stamp(site.file(old)));
+        inGroup && old != null && Files.exists(site.file(old)) && !isDestroyed(site.file(old))
+            ? OldLayer.watch(site.file(old))
+            : null);
   }
 
   /// Reverts several disks, under the locks of all their families: all, or none.
@@ -134,7 +137,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     List<LiveGroup.Member> group = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       Resolver.Found found = disks.get(i);
-      Reverted it = prepare(found, targets.get(i), keepAs);
+      Reverted it = prepare(found, targets.get(i), keepAs, true);
       UUID old = Layers.active(context, found.disk()).id();
       group.add(new LiveGroup.Member(found.site().row().id(), old, it.next));
       parts.add(part(found.site(), found.disk().family(), it));
@@ -306,12 +309,12 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     tx.update(disk.withActive(it.next, size));
   }
 
-  /// True if a VM was started on the old layer after the crash: what it wrote is not to be lost.
+  /// True if a VM may have written to the old layer after a crash. Those writes must not be lost.
   private static boolean isWorkedWith(PoolSite site, Args args) throws IOException {
     UUID old = args.idOrNull("old");
     return old != null
         && !isDestroyed(site.file(PoolSite.fileName(old)))
-        && OldLayer.isUsedSince(site.file(PoolSite.fileName(old)), args.textOrNull("stamp"));
+        && OldLayer.mayBeWritten(site.file(PoolSite.fileName(old)), args.textOrNull("stamp"));
   }
 
   @Override

@@ -213,7 +213,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         .onRollback(null, () -> group.letGo(runners, next, false))
         .commitPoint(() ->
             group.switched(() -> happened(group, steps.crashed()))
-                && !group.isWorkedWith(steps.site()));
+                && !group.staysOnOldLayer(steps.site(), runners));
     if (steps.recovering()) {
       steps.step(null, () -> completeRestart(group, steps, it));
     }

@@ -381,8 +381,13 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
               LayerFiles.undo(steps.fence(), next);
             })
         .onRollback(null, () -> group.letGo(runners, next, thaw))
-        .commitPoint(
-            () -> group.switched(() -> happened(group, thaw)) && !group.isWorkedWith(steps.site()));
+        .commitPoint(() -> {
+          if (steps.crashed() && !group.isServed(runners)) {
+            group.reconsider(() -> happened(group, thaw));
+          }
+          return group.switched(() -> happened(group, thaw))
+              && !group.staysOnOldLayer(steps.site(), runners);
+        });
     Path old = steps.file(it.layer);
     if (steps.recovering()) {
       steps

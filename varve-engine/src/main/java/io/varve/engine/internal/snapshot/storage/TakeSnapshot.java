@@ -36,7 +36,6 @@ import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -50,9 +49,6 @@ import org.jspecify.annotations.Nullable;
 /// only if the seal and the image locks show that none was. Otherwise it deletes the overlay and
 /// makes the layer active again.
 public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
-  /// From the making of the overlay to the change of the old layer's header it takes milliseconds.
-  private static final Duration LONGEST_FREEZE = Duration.ofSeconds(5);
-
   /// @param layer the active layer, which becomes the snapshot
   /// @param next the new active layer
   /// @param group all disks of the operation, encoded by [LiveGroup]; null for one disk
@@ -340,21 +336,5 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
       throws IOException {
     VarveIdentity own = VarveIdentity.active(it.next, it.layer, disk.id(), disk.name(), it.when);
     return Overlays.on(site, info, PoolSite.fileName(it.layer), own);
-  }
-
-  /// True if a VM was started on the frozen layer after a crash: then it is not what the disk was
-  /// when the snapshot was taken, or will not be. The overlay was made right before the header was
-  /// changed.
-  static boolean isWorkedWith(Path file, Path next) throws IOException {
-    return ImageUse.of(file).written() || isWorkedWith(file, next, LONGEST_FREEZE);
-  }
-
-  /// @param longest the operation itself lets the file be written to for that long
-  static boolean isWorkedWith(Path file, Path next, Duration longest) throws IOException {
-    return Files.exists(next)
-        && Files.getLastModifiedTime(file)
-                .toInstant()
-                .compareTo(Files.getLastModifiedTime(next).toInstant().plus(longest))
-            > 0;
   }
 }

@@ -12,32 +12,42 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// Records in an active layer's header that its content is what its guest last saw. The mark is an
-/// autoclear bit, so every program that opens the layer for writing removes it. Images without
-/// autoclear bits (raw, qcow2 version 2) are never marked.
-public final class UnwrittenMark {
+/// A bit in an active layer's header that a program clears when it opens the layer for writing. Raw
+/// images and qcow2 version 2 have no such bits.
+public enum AutoclearBit {
+  /// The content is what the layer's guest last saw. Every writer clears it.
+  UNWRITTEN(FeatureBits.UNWRITTEN),
+
+  /// No other program has opened the layer for writing. The engine's own operations keep it.
+  SEAL(FeatureBits.SEAL);
+
   private static final int QCOW2_MAGIC = 0x514649fb;
   private static final int HEADER_BYTES = Header.AUTOCLEAR_AT + Long.BYTES;
 
-  private UnwrittenMark() {}
+  private final long bit;
 
+  AutoclearBit(long bit) {
+    this.bit = bit;
+  }
+
+  /// Sets the bit durably. Returns false if the image has no autoclear bits.
+  ///
   /// @throws io.varve.image.ImageInUseException if another program has the layer open
-  public static void set(Path layer) throws IOException {
+  public boolean set(Path layer) throws IOException {
     try (FileStorage file = Fence.openForWriting(layer, LockMode.WRITER)) {
       Long bits = autoclear(file);
       if (bits != null) {
-        file.write(
-            Header.AUTOCLEAR_AT,
-            ByteBuffer.allocate(Long.BYTES).putLong(0, bits | FeatureBits.UNWRITTEN));
+        file.write(Header.AUTOCLEAR_AT, ByteBuffer.allocate(Long.BYTES).putLong(0, bits | bit));
         file.flush();
       }
+      return bits != null;
     }
   }
 
-  public static boolean isSet(Path layer) throws IOException {
+  public boolean isSet(Path layer) throws IOException {
     try (FileStorage file = FileStorage.open(layer, FileAccess.READ_ONLY, LockMode.NONE)) {
       Long bits = autoclear(file);
-      return bits != null && (bits & FeatureBits.UNWRITTEN) != 0;
+      return bits != null && (bits & bit) != 0;
     }
   }
 
