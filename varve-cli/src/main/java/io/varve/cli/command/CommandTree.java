@@ -49,6 +49,7 @@ public final class CommandTree {
     commands.put("host", HostGroup::new);
     commands.put("cluster", ClusterGroup::new);
     commands.put("schedule", ScheduleGroup::new);
+    commands.put("replica", ReplicaGroup::new);
     commands.put("copy", CopyGroup::new);
     commands.put("upkeep", UpkeepAction::new);
     commands.put("hook", HookGroup::new);

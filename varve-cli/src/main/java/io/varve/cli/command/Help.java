@@ -3,9 +3,11 @@ package io.varve.cli.command;
 
 import io.varve.cli.text.Words;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -18,6 +20,20 @@ final class Help {
   private static final String COMMON = "commonOptions";
   private static final int NAME_COLUMN = 22;
   private static final int WIDTH = 80;
+
+  /// Top-level commands that work and have help, but are not listed.
+  private static final List<String> EARLIER_SPELLINGS = List.of("copy");
+
+  private record Task(String heading, List<String> commands) {}
+
+  /// The sections of the top-level help. Any other command is listed last.
+  private static final List<Task> TASKS =
+      List.of(
+          new Task("VMs", List.of("vm", "console")),
+          new Task("Protection", List.of("schedule", "replica", "scrub", "upkeep", "hook")),
+          new Task("Storage", List.of("pool", "disk", "snapshot", "clone", "job")),
+          new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),
+          new Task("Diagnosis", List.of("doctor", "check", "where", "io", "audit", "metrics")));
 
   private Help() {}
 
@@ -111,15 +127,30 @@ final class Help {
   }
 
   private static String commands(CommandLine.Help help) {
+    Map<String, CommandLine> rest = distinct(help.commandSpec());
+    if (help.commandSpec().parent() != null) {
+      return section("Commands", rest.values());
+    }
+    EARLIER_SPELLINGS.forEach(rest::remove);
     StringBuilder text = new StringBuilder();
-    for (CommandLine sub : distinct(help.commandSpec()).values()) {
+    for (Task task : TASKS) {
+      List<CommandLine> commands =
+          task.commands().stream().map(rest::remove).filter(Objects::nonNull).toList();
+      text.append(section(task.heading(), commands));
+    }
+    return text + section("Other", rest.values());
+  }
+
+  private static String section(String heading, Collection<CommandLine> commands) {
+    StringBuilder text = new StringBuilder();
+    for (CommandLine sub : commands) {
       CommandSpec spec = sub.getCommandSpec();
       if (!spec.usageMessage().hidden()) {
         String names = String.join(", ", spec.names());
         text.append(entry(names, firstSentence(spec.usageMessage().description())));
       }
     }
-    return text.isEmpty() ? "" : "%nCommands:%n".formatted() + text;
+    return text.isEmpty() ? "" : "%n%s:%n".formatted(heading) + text;
   }
 
   private static String entry(String name, String text) {

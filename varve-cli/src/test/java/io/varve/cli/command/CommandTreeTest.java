@@ -175,6 +175,16 @@ class CommandTreeTest {
   }
 
   @Test
+  void helpIsGroupedByTaskAndOmitsEarlierSpellings() {
+    assertThat(run("--help")).isZero();
+    assertThat(out())
+        .containsSubsequence("\nVMs:\n  vm ", "\nProtection:\n", "\n  replica ", "\nOther:\n")
+        .doesNotContain("\n  copy");
+    assertThat(run("replica", "list", "--help")).isZero();
+    assertThat(run("copy", "list", "--help")).isZero();
+  }
+
+  @Test
   void completionKnowsEveryCommand() {
     assertThat(run("completion")).isZero();
     assertThat(out()).contains("snapshot").contains("revert").contains("_complete_varve");
