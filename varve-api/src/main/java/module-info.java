@@ -54,6 +54,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.protection to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.recovery to
       io.varve.cli,
       io.varve.ops,

@@ -48,15 +48,32 @@ groups:
           summary: Pool {{ $labels.pool }} has {{ $value | humanizePercentage }} free space
           description: Guests pause when it is full. Delete snapshots or grow the file system.
 
-      # The second condition covers a schedule that has never succeeded, and so is always due now.
+      # These three are the findings of "varve status".
       - alert: VarveScheduleFailed
-        expr: varve_schedule_failed == 1 or varve_schedule_next_run_timestamp_seconds <= time()
-        for: 30m
+        expr: varve_protection_lapsed{kind="schedule-failed"} == 1
+        for: 15m
         labels:
           severity: warning
         annotations:
-          summary: The schedule of {{ $labels.kind }} {{ $labels.name }} takes no snapshots
-          description: "Run: varve schedule list; journalctl -u varve-upkeep"
+          summary: Scheduled work for {{ $labels.name }} is not happening
+          description: "Run: varve status"
+
+      - alert: VarveReplicationFailed
+        expr: varve_protection_lapsed{kind="replica-stale"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Replication of {{ $labels.name }} fails, or is more than a day behind
+          description: "Run: varve status"
+
+      - alert: VarveBootTestFailed
+        expr: varve_protection_lapsed{kind="vm-problem"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: VM {{ $labels.name }} failed its boot test
+          description: "Run: varve status"
 
       # A schedule skips a disk that has not changed, so this is for information.
       - alert: VarveSnapshotOld
@@ -67,27 +84,6 @@ groups:
         annotations:
           summary: The newest snapshot of {{ $labels.name }} is {{ $value | humanizeDuration }} old
           description: "Run: varve schedule list"
-
-      - alert: VarveReplicationFailed
-        expr: varve_replica_failed == 1
-        for: 1h
-        labels:
-          severity: warning
-        annotations:
-          summary: Replication of {{ $labels.name }} to {{ $labels.to }} fails
-          description: "Run: varve copy list"
-
-      - alert: VarveReplicaStale
-        expr: >-
-          time() - varve_replica_updated_timestamp_seconds > 26 * 3600
-          and varve_replica_followed == 1
-          and varve_replica_snapshots_behind > 0
-        for: 1h
-        labels:
-          severity: warning
-        annotations:
-          summary: The replica of {{ $labels.name }} at {{ $labels.to }} is more than a day behind
-          description: "Run: varve copy list"
 
       - alert: VarveJobFailed
         expr: varve_jobs{state=~"failed|blocked"} > 0

@@ -16,20 +16,11 @@ tests:
       - {series: 'varve_pool_free_bytes{name="good"}', values: 16x40}
       - {series: 'varve_pool_capacity_bytes{name="bad"}', values: 100x40}
       - {series: 'varve_pool_capacity_bytes{name="good"}', values: 100x40}
-      - {series: 'varve_schedule_failed{name="bad"}', values: 0x40}
-      - {series: 'varve_schedule_failed{name="good"}', values: 0x40}
-      - {series: 'varve_schedule_next_run_timestamp_seconds{name="bad"}', values: 0+240x40}
-      - {series: 'varve_schedule_next_run_timestamp_seconds{name="good"}', values: 600+240x40}
       - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="bad"}', values: -700000x40}
       - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="good"}', values: 0x40}
-      - {series: 'varve_replica_failed{name="bad"}', values: 1x40}
-      - {series: 'varve_replica_failed{name="good"}', values: 0x40}
-      - {series: 'varve_replica_updated_timestamp_seconds{name="bad"}', values: -100000x40}
-      - {series: 'varve_replica_updated_timestamp_seconds{name="good"}', values: -100000x40}
-      - {series: 'varve_replica_followed{name="bad"}', values: 1x40}
-      - {series: 'varve_replica_followed{name="good"}', values: 1x40}
-      - {series: 'varve_replica_snapshots_behind{name="bad"}', values: 1x40}
-      - {series: 'varve_replica_snapshots_behind{name="good"}', values: 0x40}
+      - {series: 'varve_protection_lapsed{name="bad",kind="schedule-failed"}', values: 1x40}
+      - {series: 'varve_protection_lapsed{name="bad",kind="replica-stale"}', values: 1x40}
+      - {series: 'varve_protection_lapsed{name="bad",kind="vm-problem"}', values: 1x40}
       - {series: 'varve_jobs{name="bad",state="failed"}', values: 1x40}
       - {series: 'varve_jobs{name="good",state="queued"}', values: 1x40}
       - {series: 'varve_disk_layers{name="bad"}', values: 181x40}

@@ -21,6 +21,12 @@ public final class RestoreOperations {
           .runs(Placement.LOCAL)
           .returnsList(PendingRestore.class);
 
+  public static final Operation<ListRestorableVms, List<RestorableVm>> LIST_VMS =
+      Operation.get("listRestorableVms", "/restorable-vms", ListRestorableVms.class)
+          .requires(Permission.VIEW, "Lists the VMs that have replicas in a pool")
+          .runs(Placement.LOCAL)
+          .returnsList(RestorableVm.class);
+
   public static final Operation<RestoreRequest, RestoredVm> RESUME =
       Operation.post("resumeRestore", "/restores/{name}/resume", RestoreRequest.class)
           .requires(Permission.ADMINISTER, "Continues an interrupted restore")

@@ -12,4 +12,6 @@ public record SelectionPreview(
     @Doc("Data that merges copy in total.") long movedBytes,
     @Doc("Space freed inside images in total, by compute snapshots.") long freedInFileBytes,
     @Doc("The details for each group of disks that share layers, or for each disk.")
-        List<DeletionPreview> previews) {}
+        List<DeletionPreview> previews,
+    @Doc("Saved memory that is deleted with them, in addition to `freedBytes`.")
+        long memoryBytes) {}

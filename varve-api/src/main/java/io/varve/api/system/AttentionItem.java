@@ -9,4 +9,6 @@ public record AttentionItem(
     @Doc("What the subject is.") SubjectKind subjectKind,
     @Doc("The pool, VM, disk or job.") String subject,
     @Doc("What is wrong.") String message,
-    @Doc("What to do.") Fix fix) {}
+    @Doc("What to do.") Fix fix,
+    @Doc("True if data is at risk or something that was set up is not happening; false for advice.")
+        boolean urgent) {}

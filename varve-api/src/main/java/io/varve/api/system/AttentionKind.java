@@ -9,13 +9,13 @@ public enum AttentionKind {
   DAMAGE,
   /// A pool's file system is nearly full.
   LOW_SPACE,
-  /// A schedule takes no snapshots, or its snapshot is overdue.
+  /// A scheduled snapshot or scrub fails or is overdue, or upkeep does not run.
   SCHEDULE_FAILED,
   /// Replication failed, or a replica is behind and has not been updated for more than a day.
   REPLICA_STALE,
   /// A job has failed or is blocked.
   JOB_FAILED,
-  /// A VM is unreachable, has lost a disk, or has an unfinished operation.
+  /// A VM is unreachable, has lost a disk, has an unfinished operation, or failed a boot test.
   VM_PROBLEM,
   /// A disk's backing chain is close to a limit of libvirt or QEMU, or above the pool's.
   CHAIN_NEAR_LIMIT,

@@ -3,6 +3,7 @@ package io.varve.api.system;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
+import io.varve.api.recovery.Verification;
 import io.varve.api.vm.VmStatus;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -28,4 +29,6 @@ public record OverviewRow(
     @Doc("Why it, or one of its disks, cannot be used now.") @Nullable String problem,
     @Doc("The host of the cluster that it is on; present if one owns its disks.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable String host) {}
+        @Nullable String host,
+    @Doc("What upkeep does for it.") Protection protection,
+    @Doc("The latest boot test of one of its snapshots.") @Nullable Verification bootTest) {}

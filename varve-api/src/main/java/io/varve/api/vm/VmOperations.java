@@ -71,6 +71,18 @@ public final class VmOperations {
           .runs(Placement.VM_HOST)
           .returns(VmDefinition.class);
 
+  public static final Operation<VmRequest, Vm> START =
+      Operation.post("startVm", VM + "/start", VmRequest.class)
+          .requires(Permission.OPERATE, "Starts a libvirt VM")
+          .runs(Placement.OWNER)
+          .returns(Vm.class);
+
+  public static final Operation<StopVm, Vm> STOP =
+      Operation.post("stopVm", VM + "/stop", StopVm.class)
+          .requires(Permission.OPERATE, "Shuts a libvirt VM down")
+          .runs(Placement.OWNER)
+          .returns(Vm.class);
+
   public static final Operation<VmRequest, Vm> RESUME =
       Operation.post("resumeVm", VM + "/resume", VmRequest.class)
           .requires(Permission.OPERATE, "Resumes a guest from the memory of its current snapshot")

@@ -42,6 +42,7 @@ public final class CommandTree {
     commands.put("snapshot", SnapshotGroup::new);
     commands.put("clone", CloneGroup::new);
     commands.put("vm", VmGroup::new);
+    commands.put("status", StatusAction::new);
     commands.put("serve", ServeAction::new);
     commands.put("console", ConsoleAction::new);
     commands.put("attach", AttachAction::new);

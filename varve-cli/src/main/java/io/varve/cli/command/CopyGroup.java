@@ -57,6 +57,27 @@ final class CopyGroup {
   private static final String DESTINATION =
       "POOL on this host, or HOST:POOL through ssh; with --server, as seen from the server";
 
+  /// `varve vm replicate`.
+  @Command(
+      name = "replicate",
+      description = {
+        "Replicates all disks of a VM to another pool or host.",
+        "They are sent from one atomic snapshot, with the VM's definition, UEFI variables and TPM"
+            + " state. Later runs send only the changes. 'varve vm protect --to' does this on a"
+            + " schedule.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve vm replicate shop backup@nas:vault")
+  static final class ReplicateVm extends Sending {
+    @Parameters(index = "0", paramLabel = "VM")
+    String vm = "";
+
+    @Override
+    String what() {
+      return "vm:" + vm;
+    }
+  }
+
   /// Sends disks.
   @Command(
       name = "send",
@@ -76,10 +97,18 @@ final class CopyGroup {
         "  varve disk send main backup@nas:main --follow",
         "  varve disk send shop ssh://nas:2222/main/shop-copy",
       })
-  static final class Send extends Action {
+  static final class Send extends Sending {
     @Parameters(index = "0", paramLabel = "SOURCE", description = SOURCE)
     String what = "";
 
+    @Override
+    String what() {
+      return what;
+    }
+  }
+
+  /// The options and output of the commands that send.
+  abstract static class Sending extends Action {
     @Parameters(index = "1", paramLabel = "DEST", description = DESTINATION)
     String to = "";
 
@@ -100,13 +129,15 @@ final class CopyGroup {
         description = "make this host's state current in replicas that follow a restored VM")
     boolean takeOver;
 
+    abstract String what();
+
     @Override
     void run(Session session) {
       Transfers result =
           session.call(
               CopyOperations.SEND,
               new SendDisks(
-                  what, to, follow, none, memory, session.terminal().tty().err(), takeOver));
+                  what(), to, follow, none, memory, session.terminal().tty().err(), takeOver));
       List<String> lines = new ArrayList<>();
       for (Transfer transfer : result.copies()) {
         lines.add(transfer.disk() + ": " + TransferResults.describe(transfer, session::size));

@@ -29,7 +29,7 @@ final class Help {
   /// The sections of the top-level help. Any other command is listed last.
   private static final List<Task> TASKS =
       List.of(
-          new Task("VMs", List.of("vm", "console")),
+          new Task("VMs", List.of("status", "vm", "console")),
           new Task("Protection", List.of("schedule", "replica", "scrub", "upkeep", "hook")),
           new Task("Storage", List.of("pool", "disk", "snapshot", "clone", "job")),
           new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),

@@ -7,12 +7,12 @@ import io.varve.api.Problem;
 import io.varve.api.system.SystemOperations;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.Main;
+import io.varve.ops.system.SystemdUnit;
 import io.varve.server.client.ServeLink;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.remote.NotConnectedException;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,8 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Starts the server of a home, for the commands that leave one running.
 final class HomeServer {
-  private static final Path SYSTEM_HOME = Path.of("/var/lib/varve");
-  private static final String UNIT = "varve-serve.service";
+  private static final SystemdUnit UNIT = SystemdUnit.SERVER;
   private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
   private HomeServer() {}
@@ -38,8 +37,8 @@ final class HomeServer {
     Path log = home.resolve("serve.log");
     Process process = null;
     String where = "journalctl -u varve-serve";
-    if (hasUnit(home)) {
-      if (!systemctl("enable", "--now", UNIT)) {
+    if (UNIT.existsFor(home)) {
+      if (!UNIT.systemctl("enable", "--now")) {
         throw failed(where);
       }
       session.note("varve: started varve-serve.service, and enabled it at boot");
@@ -68,24 +67,18 @@ final class HomeServer {
 
   /// Makes the packaged unit start at boot, also if the server was started by hand.
   static void enableAtBoot(Session session, Path home) throws IOException {
-    if (!hasUnit(home) || systemctl("is-enabled", UNIT)) {
+    if (!UNIT.existsFor(home) || UNIT.systemctl("is-enabled")) {
       return;
     }
-    if (!systemctl("enable", UNIT)) {
+    if (!UNIT.systemctl("enable")) {
       throw new ApiException(
           Problem.of(
               503,
               "no-server",
               "the disks are served now, but the server will not start at boot",
-              "Run as root: systemctl enable " + UNIT));
+              "Run as root: systemctl enable " + UNIT.unit()));
     }
     session.note("varve: enabled varve-serve.service at boot");
-  }
-
-  private static boolean hasUnit(Path home) throws IOException {
-    return home.equals(SYSTEM_HOME)
-        && Files.isDirectory(Path.of("/run/systemd/system"))
-        && systemctl("cat", UNIT);
   }
 
   /// A client of the running server, or null.
@@ -126,19 +119,6 @@ final class HomeServer {
         .redirectErrorStream(true)
         .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
         .start();
-  }
-
-  private static boolean systemctl(String... arguments) throws IOException {
-    List<String> command = new ArrayList<>(List.of("systemctl", "--quiet"));
-    command.addAll(List.of(arguments));
-    return new ProcessBuilder(command)
-            .redirectErrorStream(true)
-            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-            .start()
-            .onExit()
-            .join()
-            .exitValue()
-        == 0;
   }
 
   private static ApiException failed(String log) {

@@ -16,6 +16,7 @@ import picocli.CommandLine.Command;
       CopyGroup.Receive.class,
       CopyGroup.Serve.class,
       CopyGroup.ListAll.class,
+      ReplicaVms.class,
       CopyVerify.class,
       CopyGroup.Forget.class,
     },

@@ -29,6 +29,7 @@ import picocli.CommandLine.Parameters;
           + " queries its disks for each command.",
     },
     subcommands = {
+      VmProtect.class,
       VmAdopt.class,
       VmRelease.class,
       MoveActions.OfVm.class,
@@ -39,16 +40,19 @@ import picocli.CommandLine.Parameters;
       VmGroup.Show.class,
       VmSnapshots.Take.class,
       VmSnapshots.Revert.class,
+      VmPower.Start.class,
+      VmPower.Stop.class,
       VmResume.class,
       VmClone.class,
       VmServe.class,
       VmMigrate.class,
+      CopyGroup.ReplicateVm.class,
       VmVerify.class,
       VmRestore.class,
       VmDelete.class,
     },
     footerHeading = "%nExamples:%n",
-    footer = {"  varve vm add shop --qmp /run/shop.qmp", "  varve vm snapshot shop@before"})
+    footer = {"  varve vm protect shop --keep 7d", "  varve vm snapshot shop@before"})
 final class VmGroup {
   /// Makes a VM known.
   @Command(

@@ -46,6 +46,7 @@ import io.varve.engine.internal.serve.GuestHostImpl;
 import io.varve.engine.internal.snapshot.SnapshotsImpl;
 import io.varve.engine.internal.space.SpaceImpl;
 import io.varve.engine.internal.upgrade.MigrationSteps;
+import io.varve.engine.internal.vm.HypervisorsImpl;
 import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
@@ -57,6 +58,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
@@ -223,6 +225,11 @@ public final class Engine
   @Override
   public List<String> poolsOfVm(String name) {
     return Problems.guard(() -> new VmCatalog(parts.context()).pools(name));
+  }
+
+  @Override
+  public Hypervisors hypervisors() {
+    return new HypervisorsImpl(parts.context(), parts.connector(), parts.vmDisks());
   }
 
   @Override

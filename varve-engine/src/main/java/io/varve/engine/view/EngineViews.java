@@ -29,4 +29,6 @@ public interface EngineViews {
   List<String> poolNames();
 
   VmDirectory vmDirectory();
+
+  Hypervisors hypervisors();
 }

@@ -42,6 +42,11 @@ public interface GuestControl {
     throw notReached();
   }
 
+  /// Asks the guest to power off, and does not wait.
+  default void shutDown() throws VmException {
+    throw notReached();
+  }
+
   /// Stops the VM at once, as a power failure does.
   default void powerOff() throws VmException {
     throw notReached();

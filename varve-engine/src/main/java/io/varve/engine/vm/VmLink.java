@@ -30,10 +30,10 @@ public interface VmLink {
     return false;
   }
 
-  /// The [VmIdentity#id()] of every VM of the hypervisor that an address refers to.
+  /// Every VM of the hypervisor that an address refers to.
   ///
   /// @param where an address without scheme and colon; that VM need not exist
-  default List<String> ids(String where) throws VmException {
+  default List<VmIdentity> identities(String where) throws VmException {
     return List.of();
   }
 

@@ -67,6 +67,7 @@ import java.util.Optional;
 /// @param create `int virDomainCreate(virDomainPtr domain)`
 /// @param destroy `int virDomainDestroy(virDomainPtr domain)`
 /// @param resume `int virDomainResume(virDomainPtr domain)`
+/// @param shutdown `int virDomainShutdown(virDomainPtr domain)`
 /// @param suspend `int virDomainSuspend(virDomainPtr domain)`
 /// @param reset `int virDomainReset(virDomainPtr domain, unsigned int flags)`
 /// @param attach `int virDomainAttachDeviceFlags(virDomainPtr domain, const char *xml, unsigned int
@@ -148,6 +149,7 @@ record Library(
     MethodHandle create,
     MethodHandle destroy,
     MethodHandle resume,
+    MethodHandle shutdown,
     MethodHandle suspend,
     MethodHandle reset,
     MethodHandle attach,
@@ -226,6 +228,7 @@ record Library(
         returnsInt(libvirt, "virDomainCreate", ADDRESS),
         returnsInt(libvirt, "virDomainDestroy", ADDRESS),
         returnsInt(libvirt, "virDomainResume", ADDRESS),
+        returnsInt(libvirt, "virDomainShutdown", ADDRESS),
         returnsInt(libvirt, "virDomainSuspend", ADDRESS),
         returnsInt(libvirt, "virDomainReset", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainAttachDeviceFlags", ADDRESS, ADDRESS, JAVA_INT),

@@ -6,7 +6,9 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 
 /// A connection to a libvirt daemon, with the rights of this process.
 ///
@@ -106,6 +108,11 @@ public final class LibvirtConnection implements AutoCloseable {
 
   /// The UUIDs of all domains, running or off.
   public List<String> domainUuids() throws LibvirtException {
+    return List.copyOf(domainNames().keySet());
+  }
+
+  /// The names of all domains, running or off, by their UUIDs.
+  public Map<String, String> domainNames() throws LibvirtException {
     MemorySegment connection = pointer();
     List<LibvirtDomain> domains = new ArrayList<>();
     try (Arena arena = Arena.ofConfined()) {
@@ -117,11 +124,11 @@ public final class LibvirtConnection implements AutoCloseable {
         domains.add(new LibvirtDomain(library, entries.getAtIndex(ValueLayout.ADDRESS, i)));
       }
       library.free(library.free(), entries);
-      List<String> uuids = new ArrayList<>();
+      Map<String, String> names = new LinkedHashMap<>();
       for (LibvirtDomain domain : domains) {
-        uuids.add(domain.uuid());
+        names.put(domain.uuid(), domain.name());
       }
-      return uuids;
+      return names;
     } finally {
       domains.forEach(LibvirtDomain::close);
     }

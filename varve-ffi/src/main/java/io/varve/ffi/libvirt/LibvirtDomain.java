@@ -252,6 +252,12 @@ public final class LibvirtDomain implements AutoCloseable {
     library.number(() -> (int) library.resume().invokeExact(domain));
   }
 
+  /// `virDomainShutdown`: asks the guest to power off, and does not wait.
+  public void shutdown() throws LibvirtException {
+    MemorySegment domain = pointer();
+    library.number(() -> (int) library.shutdown().invokeExact(domain));
+  }
+
   /// `virDomainSuspend`: its processors stand, and what its disks were given is flushed.
   public void suspend() throws LibvirtException {
     MemorySegment domain = pointer();

@@ -74,7 +74,7 @@ public final class CopyHandlers {
     return new ReplicaList(page.items(), unreadable, page.total());
   }
 
-  private static Transfers send(SendDisks request, OperationContext context) throws IOException {
+  public static Transfers send(SendDisks request, OperationContext context) throws IOException {
     Destination to = destination(request.to(), context);
     Varve varve = context.varve();
     varve.vms().recover();
@@ -155,7 +155,7 @@ public final class CopyHandlers {
     return ReplicaLinks.authorized(Destination.parse(text), context);
   }
 
-  private static ForgottenReplicas forget(ForgetReplicas request, OperationContext context) {
+  public static ForgottenReplicas forget(ForgetReplicas request, OperationContext context) {
     String to = destination(request.to(), context).toString();
     Copies copies = context.varve().copies();
     boolean followed = copies.follow(request.what(), to, false);

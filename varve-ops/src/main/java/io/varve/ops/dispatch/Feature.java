@@ -14,6 +14,7 @@ import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
+import io.varve.ops.protection.ProtectionHandlers;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
@@ -39,6 +40,7 @@ enum Feature {
   SCRUB,
   HOOK,
   POOL,
+  PROTECTION,
   RECOVERY,
   SCHEDULE,
   SHARING,
@@ -64,6 +66,7 @@ enum Feature {
       case SCRUB -> ScrubHandlers.register(handlers);
       case HOOK -> HookHandlers.register(handlers);
       case POOL -> PoolHandlers.register(handlers);
+      case PROTECTION -> ProtectionHandlers.register(handlers);
       case RECOVERY -> {
         RestoreHandlers.register(handlers);
         VerificationHandlers.register(handlers);

@@ -4,6 +4,7 @@ package io.varve.ops.metrics;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.recovery.VerificationSchedule;
+import io.varve.api.system.AttentionItem;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
@@ -32,6 +33,8 @@ import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
+import io.varve.ops.system.LapsedPromises;
+import io.varve.ops.system.Promises;
 import java.io.File;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,6 +57,13 @@ public final class MetricsCollector {
   private final Varve varve;
   private final Map<Metric, List<Gauge.Sample>> samples = new EnumMap<>(Metric.class);
   private final Map<String, Boolean> failed = new TreeMap<>();
+  private final Promises promises =
+      new Promises(
+          new ArrayList<>(),
+          new ArrayList<>(),
+          new TreeMap<>(),
+          new ArrayList<>(),
+          new ArrayList<>());
 
   private MetricsCollector(OperationContext context) {
     this.context = context;
@@ -65,7 +75,8 @@ public final class MetricsCollector {
   }
 
   private List<Gauge> collect() {
-    for (PoolView pool : varve.pools().list()) {
+    List<PoolView> pools = varve.pools().list();
+    for (PoolView pool : pools) {
       pool(pool);
       if (pool.problem() == null) {
         attempt("disks", () -> varve.disks().list(pool.name()).forEach(this::disk));
@@ -82,6 +93,11 @@ public final class MetricsCollector {
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     attempt("recovery", this::recovery);
+    LapsedPromises.find(context, pools, promises).stream()
+        .filter(AttentionItem::urgent)
+        .map(item -> Map.of("kind", Enums.word(item.kind()), "name", item.subject()))
+        .distinct()
+        .forEach(labels -> add(Metric.PROTECTION_LAPSED, labels, true));
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
     return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
   }
@@ -170,6 +186,7 @@ public final class MetricsCollector {
 
   private void checksums(String pool) {
     IntegrityStatus status = Integrity.of(varve).status(pool);
+    promises.checksums().put(pool, status);
     Map<String, String> labels = Map.of("pool", pool);
     add(Metric.SCRUB_DAMAGED_FILES, labels, status.damage().size());
     add(Metric.SCRUB_PENDING_LAYERS, labels, status.pending());
@@ -199,7 +216,8 @@ public final class MetricsCollector {
 
   private void schedules() {
     varve.schedules().unreadable().forEach(reason -> fail("schedules", reason));
-    for (ScheduleView view : varve.schedules().list()) {
+    promises.schedules().addAll(varve.schedules().list());
+    for (ScheduleView view : promises.schedules()) {
       ScheduleSubject subject = view.schedule().subject();
       Map<String, String> labels =
           Map.of("kind", Enums.word(subject.kind()), "name", subject.name());
@@ -213,7 +231,8 @@ public final class MetricsCollector {
   }
 
   private void replicas() {
-    for (CopyView copy : varve.copies().list((_, e) -> fail("replicas", e.reason()))) {
+    promises.replicas().addAll(varve.copies().list((_, e) -> fail("replicas", e.reason())));
+    for (CopyView copy : promises.replicas()) {
       String pool = copy.disk().substring(0, Math.max(0, copy.disk().indexOf('/')));
       Map<String, String> labels = Map.of("pool", pool, "name", copy.disk(), "to", copy.to());
       add(Metric.REPLICA_FAILED, labels, copy.problem() != null);
@@ -244,7 +263,9 @@ public final class MetricsCollector {
           Map.of("pool", each.pool(), "vm", each.name()),
           !each.active());
     }
-    for (VerificationSchedule each : VerificationHandlers.schedules(context)) {
+    promises.bootTests().addAll(VerificationHandlers.latest(context));
+    promises.bootSchedules().addAll(VerificationHandlers.schedules(context));
+    for (VerificationSchedule each : promises.bootSchedules()) {
       String name = each.pool() == null ? each.vm() : each.pool() + "/" + each.vm();
       add(Metric.SCHEDULE_FAILED, Map.of("kind", "verify", "name", name), each.problem() != null);
     }

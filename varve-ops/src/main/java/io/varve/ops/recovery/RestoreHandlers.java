@@ -37,6 +37,7 @@ public final class RestoreHandlers {
         RestoreOperations.LIST,
         (_, context) ->
             Restores.of(context.varve()).pending().stream().map(RestoreHandlers::of).toList());
+    handlers.add(RestoreOperations.LIST_VMS, RestorableVms::list);
     handlers.add(RestoreOperations.RESUME, RestoreHandlers::resume);
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }

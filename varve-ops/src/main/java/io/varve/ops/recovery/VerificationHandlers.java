@@ -25,7 +25,9 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.machine.VmResults;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +45,7 @@ public final class VerificationHandlers {
     handlers.add(VerificationOperations.UNSCHEDULE, VerificationHandlers::unschedule);
   }
 
-  private static VerifiedVm verify(VerifyVm request, OperationContext context) {
+  public static VerifiedVm verify(VerifyVm request, OperationContext context) {
     ConsolePatterns.authorize(context.caller(), request.pattern());
     Verifications.Spec spec =
         new Verifications.Spec(
@@ -88,6 +90,15 @@ public final class VerificationHandlers {
         .toList();
   }
 
+  /// The latest result of each VM in each pool.
+  public static List<Verification> latest(OperationContext context) {
+    Map<List<String>, Verification> latest = new LinkedHashMap<>();
+    for (Verifications.Result result : Verifications.of(context.varve()).results()) {
+      latest.put(List.of(result.pool(), result.vm()), of(result, context));
+    }
+    return List.copyOf(latest.values());
+  }
+
   /// The results for snapshots of these disks.
   public static List<Verification> ofDisks(OperationContext context, List<String> disks) {
     return Verifications.of(context.varve()).results().stream()
@@ -96,7 +107,7 @@ public final class VerificationHandlers {
         .toList();
   }
 
-  private static VerificationSchedule schedule(
+  public static VerificationSchedule schedule(
       ScheduleVerification request, OperationContext context) {
     Cadence every;
     try {

@@ -36,7 +36,7 @@ public final class RelocateHandlers {
     handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
   }
 
-  private static RelocationReport adopt(AdoptVm request, OperationContext context) {
+  public static RelocationReport adopt(AdoptVm request, OperationContext context) {
     VmAdoptSpec spec =
         new VmAdoptSpec(
             VmAddresses.LIBVIRT + request.domain(),

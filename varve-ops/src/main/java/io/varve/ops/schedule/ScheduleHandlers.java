@@ -64,7 +64,7 @@ public final class ScheduleHandlers {
     return new ScheduleList(page.items(), schedules.unreadable(), page.total());
   }
 
-  private static SavedSchedule set(SetSchedule request, OperationContext context) {
+  public static SavedSchedule set(SetSchedule request, OperationContext context) {
     Schedules schedules = context.varve().schedules();
     ScheduleSubject subject = subject(request.what(), context);
     Schedule before =
@@ -74,6 +74,9 @@ public final class ScheduleHandlers {
             .findFirst()
             .orElse(null);
     Schedule after = schedules.set(merged(request, subject, before));
+    if (before == null) {
+      UpkeepRecord.write(context, false);
+    }
     return new SavedSchedule(
         ScheduleResults.of(after),
         after.keep().isNone()

@@ -118,6 +118,9 @@ final class UpkeepTask {
               }
             },
             new SnapshotHooks(context, this::hookFailed));
+    if (!dryRun && pool == null) {
+      UpkeepRecord.write(context, true);
+    }
   }
 
   private void reportUnmatchedHooks() {

@@ -132,7 +132,7 @@ public final class ScrubHandlers {
         PoolScrubber.files(result.repaired()), PoolScrubber.files(result.remaining()));
   }
 
-  private static ScrubStatus schedule(SetScrubSchedule request, OperationContext context) {
+  public static ScrubStatus schedule(SetScrubSchedule request, OperationContext context) {
     ScrubSchedule schedule = null;
     if (!request.every().equals("never")) {
       try {

@@ -13,16 +13,25 @@ import io.varve.api.snapshot.UndeleteSnapshot;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.Snapshots;
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
+import io.varve.ops.machine.VmResults;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /// Deletes and recovers snapshots, and previews deletes.
 final class SnapshotDeletes {
@@ -53,7 +62,30 @@ final class SnapshotDeletes {
         previews.stream().mapToLong(DeletionPreview::freedBytes).sum(),
         previews.stream().mapToLong(DeletionPreview::movedBytes).sum(),
         previews.stream().mapToLong(DeletionPreview::freedInFileBytes).sum(),
-        previews);
+        previews,
+        savedMemory(context.varve(), groups.stream().flatMap(List::stream).toList()));
+  }
+
+  /// The memory of a VM snapshot is deleted with any of its disks. That of a compute snapshot is
+  /// inside an image, and is counted there.
+  private static long savedMemory(Varve varve, List<DiskAddress> selection) {
+    List<String> external = VmResults.externalPools(varve.pools().list());
+    Map<String, Set<String>> namesByVm = new HashMap<>();
+    selection.stream()
+        .filter(each -> !external.contains(each.pool()))
+        .collect(Collectors.groupingBy(DiskAddress::diskOnly))
+        .forEach((disk, snapshots) -> {
+          for (String vm : VmDirectory.of(varve).vmsOf(varve.disks().show(disk).id())) {
+            snapshots.forEach(
+                each -> namesByVm.computeIfAbsent(vm, _ -> new HashSet<>()).add(each.snapshot()));
+          }
+        });
+    return namesByVm.entrySet().stream()
+        .flatMap(vm ->
+            VmRollbacks.of(varve).inspect(vm.getKey()).snapshots().stream()
+                .filter(each -> vm.getValue().contains(each.name())))
+        .mapToLong(VmSnapshotView::memoryBytes)
+        .sum();
   }
 
   static DeletionReport deleteSelection(DeleteSnapshots request, OperationContext context) {

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
-import io.varve.api.Operation;
-import io.varve.api.copy.CopyOperations;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.job.Job;
 import io.varve.api.job.JobOperations;
 import io.varve.api.job.JobState;
-import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.AttentionKind;
@@ -16,22 +13,16 @@ import io.varve.api.system.PoolSummary;
 import io.varve.api.system.SubjectKind;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Damage;
-import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CompactionPolicy;
-import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
-import io.varve.image.words.ShellWord;
 import io.varve.ops.ByteSize;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
@@ -41,19 +32,23 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Finds what an administrator should look at, each item with its fix.
 final class Attention {
-  /// Several runs of the upkeep timer.
-  private static final Duration SCHEDULE_DELAY = Duration.ofMinutes(30);
-
-  /// A daily replication, with some slack.
-  private static final Duration REPLICA_AGE = Duration.ofHours(26);
+  /// Nothing that was set up fails because of these yet.
+  private static final Set<AttentionKind> ADVICE =
+      EnumSet.of(
+          AttentionKind.LOW_SPACE,
+          AttentionKind.CHAIN_NEAR_LIMIT,
+          AttentionKind.MERGE_BACKLOG,
+          AttentionKind.FORGOTTEN_SNAPSHOTS);
 
   private static final Duration JOB_AGE = Duration.ofHours(1);
 
@@ -73,32 +68,17 @@ final class Attention {
   List<AttentionItem> items(List<PoolSummary> pools, @Nullable SnapshotHistory history) {
     Varve varve = context.varve();
     pools.forEach(this::pool);
-    inventory.pools().stream()
-        .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
-        .forEach(pool -> checksums(pool.name()));
+    inventory.promises().checksums().forEach(this::checksums);
     disks();
     if (history != null) {
       inventory.disks().values().forEach(disk -> forgotten(disk, history.forgotten(disk)));
     }
     inventory.vms().forEach(this::vm);
-    Inventory.attempt(
-            context,
-            "the disks of VMs",
-            VmDirectory.of(varve)::list,
-            List.<VmDirectory.Listing>of())
-        .forEach(this::lostDisks);
+    Gaps gaps = inventory.gaps();
+    gaps.list("the disks of VMs", VmDirectory.of(varve)::list).forEach(this::lostDisks);
     inventory.jobs().forEach(this::job);
-    inventory.replicas().values().forEach(replicas -> replicas.forEach(this::replica));
-    Inventory.attempt(context, "schedules", varve.schedules()::list, List.<ScheduleView>of())
-        .forEach(this::schedule);
-    Inventory.attempt(context, "schedules", varve.schedules()::unreadable, List.<String>of())
-        .forEach(context::warn);
-    Inventory.attempt(
-            context,
-            "the layer counts of libvirt",
-            varve.vms()::layerCounts,
-            List.<VmLayerCount>of())
-        .forEach(this::layerCount);
+    items.addAll(LapsedPromises.find(context, inventory.pools(), inventory.promises()));
+    gaps.list("the layer counts of libvirt", varve.vms()::layerCounts).forEach(this::layerCount);
     items.sort(Comparator.comparing(AttentionItem::kind));
     return items;
   }
@@ -117,7 +97,7 @@ final class Attention {
           name,
           "its file system is nearly full: %s free of %s"
               .formatted(ByteSize.human(free), ByteSize.human(total)),
-          manual(
+          Fixes.manual(
               "Delete snapshots or grow the file system. List the largest: varve snapshot find --by"
                   + " space"));
     }
@@ -133,24 +113,21 @@ final class Attention {
           name,
           "%s queued more than an hour ago; %s left to move"
               .formatted(Count.of(old, "job"), ByteSize.human(pool.mergeBacklogBytes())),
-          fix(
+          Fixes.request(
               "Resume paused jobs, then run: varve job run --pool " + name,
               JobOperations.RUN_MANY,
               Map.of("pool", name)));
     }
   }
 
-  private void checksums(String pool) {
-    Integrity integrity = Integrity.of(context.varve());
-    for (Damage damage :
-        Inventory.attempt(
-            context, "checksums", () -> integrity.status(pool).damage(), List.<Damage>of())) {
+  private void checksums(String pool, IntegrityStatus status) {
+    for (Damage damage : status.damage()) {
       add(
           AttentionKind.DAMAGE,
           SubjectKind.POOL,
           pool,
           "a file is damaged: " + damage.summary(),
-          fix(
+          Fixes.request(
               Damage.cure(pool),
               ScrubOperations.SCRUB,
               Map.of("pool", pool, "repair", "true", "damaged", "true")));
@@ -183,7 +160,8 @@ final class Attention {
             SubjectKind.DISK,
             disk.address(),
             "it has %d layers; %s".formatted(disk.depth(), limit),
-            manual("Delete snapshots that are not needed: varve snapshot list " + disk.address()));
+            Fixes.manual(
+                "Delete snapshots that are not needed: varve snapshot list " + disk.address()));
       }
     }
   }
@@ -199,7 +177,7 @@ final class Attention {
                   Count.of(snapshots.size(), "snapshot"),
                   SnapshotHistory.FORGOTTEN_AFTER.toDays(),
                   snapshots.getFirst().name()),
-          manual(
+          Fixes.manual(
               "Delete them, or hold those that you need. List them: varve snapshot list "
                   + disk.address()));
     }
@@ -212,14 +190,30 @@ final class Attention {
           SubjectKind.DISK,
           count.disk(),
           LibvirtWarnings.limit(count),
-          manual(LibvirtWarnings.remedy(count)));
+          Fixes.manual(LibvirtWarnings.remedy(count)));
     }
   }
 
   private void vm(VmView vm) {
     if (vm.problem() != null) {
       String cure = Objects.requireNonNullElse(vm.cure(), "See: varve vm show " + vm.name());
-      add(AttentionKind.VM_PROBLEM, SubjectKind.VM, vm.name(), vm.problem(), manual(cure));
+      add(AttentionKind.VM_PROBLEM, SubjectKind.VM, vm.name(), vm.problem(), Fixes.manual(cure));
+    }
+    // This is advice, because a disk may have been left out on purpose.
+    if (inventory.promises().of(vm.name(), VmResults.disksInPools(vm)).keep() != null) {
+      vm.excluded().stream()
+          .filter(disk -> disk.writable())
+          .forEach(disk ->
+              items.add(
+                  new AttentionItem(
+                      AttentionKind.VM_PROBLEM,
+                      SubjectKind.VM,
+                      vm.name(),
+                      "its snapshots leave out " + disk.label(),
+                      Fixes.manual(
+                          "If it is a disk file, move it into a pool: varve vm protect %s --pool POOL"
+                              .formatted(vm.name())),
+                      false)));
     }
   }
 
@@ -235,7 +229,7 @@ final class Attention {
             SubjectKind.VM,
             vm.name(),
             "it has lost its disk " + disk,
-            manual(vm.cure(disk)));
+            Fixes.manual(vm.cure(disk)));
       }
     }
   }
@@ -249,58 +243,11 @@ final class Attention {
           SubjectKind.JOB,
           job.id().toString(),
           "%s of %s: %s".formatted(view.kind(), job.subject(), job.reason()),
-          fix(
+          Fixes.request(
               "Remove the cause, then run: varve job %s %s"
                   .formatted(failed ? "resume" : "run", job.shortId()),
               failed ? JobOperations.RESUME : JobOperations.RUN,
               Map.of("job", job.id().toString())));
-    }
-  }
-
-  private void replica(CopyView copy) {
-    Instant last = copy.last();
-    if (copy.problem() == null
-        && (copy.behind() == 0 || last == null || !isOlder(last, REPLICA_AGE))) {
-      return;
-    }
-    add(
-        AttentionKind.REPLICA_STALE,
-        SubjectKind.DISK,
-        copy.disk(),
-        copy.problem() != null
-            ? "replication to %s failed: %s".formatted(copy.to(), copy.problem())
-            : "the replica in %s is %s behind"
-                .formatted(copy.to(), Count.of(copy.behind(), "snapshot")),
-        fix(
-            "Replicate it: varve disk send %s %s".formatted(copy.disk(), ShellWord.of(copy.to())),
-            CopyOperations.SEND,
-            Map.of("what", "disk:" + copy.disk(), "to", copy.to())));
-  }
-
-  private void schedule(ScheduleView view) {
-    ScheduleSubject subject = view.schedule().subject();
-    SubjectKind kind = Enums.convert(subject.kind(), SubjectKind.class);
-    Instant next = view.next();
-    if (view.problem() != null) {
-      add(
-          AttentionKind.SCHEDULE_FAILED,
-          kind,
-          subject.name(),
-          "its schedule is not working: " + view.problem(),
-          manual("Remove the cause, or change the schedule: varve schedule set --help"));
-    } else if (next != null && (view.last() == null || isOlder(next, SCHEDULE_DELAY))) {
-      add(
-          AttentionKind.SCHEDULE_FAILED,
-          kind,
-          subject.name(),
-          view.last() == null
-              ? "its schedule has never run"
-              : "its snapshot has been due since " + next,
-          fix(
-              "Run varve upkeep, which reports failures. Enable its timer: systemctl enable --now"
-                  + " varve-upkeep.timer",
-              ScheduleOperations.UPKEEP,
-              Map.of()));
     }
   }
 
@@ -310,22 +257,13 @@ final class Attention {
 
   private void add(
       AttentionKind kind, SubjectKind subjectKind, String subject, String message, Fix fix) {
-    items.add(new AttentionItem(kind, subjectKind, subject, message, fix));
+    items.add(new AttentionItem(kind, subjectKind, subject, message, fix, !ADVICE.contains(kind)));
   }
 
   private static Fix examine(String pool) {
-    return fix(
+    return Fixes.request(
         "Examine the pool: varve doctor " + pool,
         DoctorOperations.EXAMINE_POOL,
         Map.of("pool", pool));
-  }
-
-  private static Fix fix(
-      String description, Operation<?, ?> operation, Map<String, String> arguments) {
-    return new Fix(description, operation.id(), arguments);
-  }
-
-  private static Fix manual(String description) {
-    return new Fix(description, null, Map.of());
   }
 }

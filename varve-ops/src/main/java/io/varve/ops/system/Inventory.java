@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
-import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
-import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
@@ -18,12 +16,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// What the overview is computed from. A part that cannot be read is left out with a warning, so
-/// that one damaged pool does not hide the others.
+/// What the overview is computed from.
 ///
 /// @param disks by address
 /// @param heldBySnapshots by the disk's address; a disk is missing if its figure is unknown
@@ -37,63 +33,40 @@ record Inventory(
     Map<String, Long> heldBySnapshots,
     Map<String, List<CopyView>> replicas,
     List<JobView> jobs,
-    OwnerHosts owners) {
+    OwnerHosts owners,
+    Promises promises,
+    Gaps gaps) {
 
   static Inventory read(OperationContext context, boolean withSpace) {
     Varve varve = context.varve();
+    Gaps gaps = new Gaps(context::warn);
     List<PoolView> pools = varve.pools().list();
     Map<String, DiskView> disks = new TreeMap<>();
     Map<String, Long> held = new HashMap<>();
     for (PoolView pool : pools) {
       String name = pool.name();
-      attempt(
-              context,
-              "the disks of pool " + name,
-              () -> varve.disks().list(name),
-              List.<DiskView>of())
+      gaps.list("the disks of pool " + name, () -> varve.disks().list(name))
           .forEach(disk -> disks.put(disk.address(), disk));
       if (withSpace && pool.problem() == null) {
         held.putAll(
-            attempt(
-                context,
-                "the space of pool " + name,
-                () -> varve.space().heldBySnapshots(name),
-                Map.of()));
+            gaps.attempt(
+                "the space of pool " + name, () -> varve.space().heldBySnapshots(name), Map.of()));
       }
     }
-    List<CopyView> replicas =
-        varve.copies().list((pool, why) -> warn(context, "the replicas of pool " + pool, why));
+    Promises promises = Promises.read(context, pools, gaps);
     OwnerHosts owners = OwnerHosts.of(context);
     return new Inventory(
         context.clock().instant(),
         pools,
         disks,
-        attempt(
-            context,
-            "VMs",
-            () -> varve.vms().list().stream().map(owners::located).toList(),
-            List.of()),
+        gaps.list("the VMs", () -> varve.vms().list().stream().map(owners::located).toList()),
         held,
-        replicas.stream()
+        promises.replicas().stream()
             .collect(Collectors.groupingBy(CopyView::disk, TreeMap::new, Collectors.toList())),
-        attempt(context, "jobs", () -> varve.jobs().list(null, true), List.of()),
-        owners);
-  }
-
-  /// Returns `otherwise`, with a warning, if the engine cannot answer.
-  static <T> T attempt(OperationContext context, String what, Supplier<T> query, T otherwise) {
-    try {
-      return query.get();
-    } catch (CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      warn(context, what, e);
-      return otherwise;
-    }
-  }
-
-  private static void warn(OperationContext context, String what, VarveException cause) {
-    context.warn("the overview lacks %s: %s".formatted(what, cause.reason()));
+        gaps.list("the jobs", () -> varve.jobs().list(null, true)),
+        owners,
+        promises,
+        gaps);
   }
 
   /// The sum for these disks, or null if one of them is unknown.

@@ -2,6 +2,9 @@
 package io.varve.ops.system;
 
 import io.varve.api.pool.PoolKind;
+import io.varve.api.protection.Domain;
+import io.varve.api.protection.Status;
+import io.varve.api.system.AttentionItem;
 import io.varve.api.system.NewestReplica;
 import io.varve.api.system.NewestSnapshot;
 import io.varve.api.system.Overview;
@@ -47,7 +50,7 @@ public final class Overviews {
   private Overviews(OperationContext context, boolean withSpace) {
     this.context = context;
     this.inventory = Inventory.read(context, withSpace);
-    this.history = new SnapshotHistory(context, inventory.time());
+    this.history = new SnapshotHistory(context, inventory.gaps(), inventory.time());
     this.withSpace = withSpace;
   }
 
@@ -63,6 +66,22 @@ public final class Overviews {
         new Attention(context, overview.inventory)
             .items(pools, overview.withSpace ? overview.history : null),
         page.total());
+  }
+
+  /// The VMs of the overview, without the figures that read the indexes of layers.
+  public static Status status(OperationContext context, Supplier<List<Domain>> domains) {
+    Overviews overview = new Overviews(context, false);
+    Inventory inventory = overview.inventory;
+    List<PoolSummary> pools = overview.pools();
+    List<AttentionItem> attention = new Attention(context, inventory).items(pools, null);
+    List<Domain> unregistered = inventory.gaps().list("libvirt's domains", domains);
+    return new Status(
+        !inventory.gaps().any() && attention.stream().noneMatch(AttentionItem::urgent),
+        inventory.time(),
+        inventory.vms().stream().map(vm -> overview.row(vm, VmResults.disksInPools(vm))).toList(),
+        pools,
+        attention,
+        unregistered);
   }
 
   private List<PoolSummary> pools() {
@@ -143,7 +162,9 @@ public final class Overviews {
             .filter(Objects::nonNull)
             .findFirst()
             .orElse(null),
-        inventory.owners().hostOf(addresses));
+        inventory.owners().hostOf(addresses),
+        inventory.promises().of(vm.name(), addresses),
+        inventory.promises().bootTest(vm.name(), addresses));
   }
 
   private OverviewRow row(DiskView disk) {
@@ -162,7 +183,9 @@ public final class Overviews {
         replica(addresses),
         held(addresses),
         disk.problem(),
-        inventory.owners().hostOf(addresses));
+        inventory.owners().hostOf(addresses),
+        inventory.promises().of(null, addresses),
+        null);
   }
 
   private NewestSnapshot snapshot(String name, Instant created, @Nullable Consistency consistency) {

@@ -24,11 +24,13 @@ final class SnapshotHistory {
   private static final Duration DAY = Duration.ofDays(1);
 
   private final OperationContext context;
+  private final Gaps gaps;
   private final Instant now;
   private final Map<String, List<SnapshotView>> snapshots = new HashMap<>();
 
-  SnapshotHistory(OperationContext context, Instant now) {
+  SnapshotHistory(OperationContext context, Gaps gaps, Instant now) {
     this.context = context;
+    this.gaps = gaps;
     this.now = now;
   }
 
@@ -39,8 +41,7 @@ final class SnapshotHistory {
         _ ->
             disk.snapshots() == 0
                 ? List.of()
-                : Inventory.attempt(
-                    context,
+                : gaps.attempt(
                     "the snapshots of " + disk.address(),
                     () -> context.varve().snapshots().list(address(disk)),
                     List.of()));
@@ -74,8 +75,7 @@ final class SnapshotHistory {
     if (old.isEmpty()) {
       return old;
     }
-    return Inventory.attempt(
-        context, "the holds of " + disk.address(), () -> unaccounted(disk, old), List.of());
+    return gaps.attempt("the holds of " + disk.address(), () -> unaccounted(disk, old), List.of());
   }
 
   private List<SnapshotView> unaccounted(DiskView disk, List<SnapshotView> candidates) {

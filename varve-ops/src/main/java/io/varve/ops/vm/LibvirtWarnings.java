@@ -50,13 +50,26 @@ public final class LibvirtWarnings {
   /// The most layers that a disk has under a schedule: those that no schedule deletes, those that
   /// this one keeps, and the one that it adds before it deletes any.
   private static long peak(Varve varve, Keep keep, VmLayerCount count) {
+    return unscheduledLayers(varve, count.disk(), count.depth()) + kept(keep) + 1;
+  }
+
+  /// The layers of a disk that no schedule deletes, including the active one.
+  public static long unscheduledLayers(Varve varve, String disk, int depth) {
     long scheduled =
-        varve.schedules().remarks(DiskAddress.parseDisk(count.disk())).values().stream()
+        varve.schedules().remarks(DiskAddress.parseDisk(disk)).values().stream()
             .filter(SnapshotRemark::scheduled)
             .count();
-    int kept =
-        keep.last() + keep.hourly() + keep.daily() + keep.weekly() + keep.monthly() + keep.yearly();
-    return Math.max(1, count.depth() - scheduled) + kept + 1;
+    return Math.max(1, depth - scheduled);
+  }
+
+  /// The most snapshots that a rule keeps.
+  public static int kept(Keep keep) {
+    return keep.last()
+        + keep.hourly()
+        + keep.daily()
+        + keep.weekly()
+        + keep.monthly()
+        + keep.yearly();
   }
 
   private static String ofRetention(Varve varve, Keep keep, VmLayerCount count) {

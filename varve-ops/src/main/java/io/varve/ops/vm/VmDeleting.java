@@ -15,6 +15,7 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
@@ -71,7 +72,7 @@ record VmDeleting(
     previews.forEach((disk, each) ->
         disks.add(new DiskDeletionPreview(Deletions.preview(each), disk.toString(), List.of())));
     List<String> pools = disks.stream().map(disk -> Addresses.pool(disk.disk())).toList();
-    VmView view = vms.show(vm);
+    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
     return new VmDeletionPreview(
         vm,
         snapshot,

@@ -9,6 +9,7 @@ import io.varve.api.vm.RenameVm;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
 import io.varve.api.vm.SnapshotVm;
+import io.varve.api.vm.StopVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDefinition;
@@ -26,10 +27,13 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Hypervisors;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
+import io.varve.ops.Fields;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
@@ -49,6 +53,8 @@ import java.util.Set;
 
 /// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
 public final class VmHandlers {
+  private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMinutes(3);
+
   private VmHandlers() {}
 
   public static void register(Handlers handlers) {
@@ -65,6 +71,8 @@ public final class VmHandlers {
                 q.vm(),
                 q.snapshot(),
                 VmRollbacks.of(context.varve()).definition(q.vm(), q.snapshot())));
+    handlers.add(VmOperations.START, VmHandlers::start);
+    handlers.add(VmOperations.STOP, VmHandlers::stop);
     handlers.add(VmOperations.RESUME, VmHandlers::resume);
     handlers.add(VmOperations.REVERT, VmHandlers::revert);
     handlers.add(VmOperations.PREVIEW_REVERT, VmHandlers::previewRevert);
@@ -177,6 +185,24 @@ public final class VmHandlers {
     RevertedVm reverted = revert.run();
     bitmaps.report(context);
     return reverted;
+  }
+
+  private static Vm start(VmRequest request, OperationContext context) {
+    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    Hypervisors.of(context.varve()).start(request.vm());
+    return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
+  }
+
+  private static Vm stop(StopVm request, OperationContext context) {
+    Duration timeout = Fields.duration("timeout", request.timeout());
+    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    Hypervisors hypervisors = Hypervisors.of(context.varve());
+    if (request.force()) {
+      hypervisors.powerOff(request.vm());
+    } else {
+      hypervisors.shutDown(request.vm(), timeout == null ? SHUTDOWN_TIMEOUT : timeout);
+    }
+    return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

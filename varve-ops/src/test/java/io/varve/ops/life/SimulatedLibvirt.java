@@ -9,6 +9,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -113,8 +114,10 @@ public final class SimulatedLibvirt implements VmLink {
   }
 
   @Override
-  public List<String> ids(String where) throws VmException {
-    return daemon(where).domains.stream().map(each -> each.uuid).toList();
+  public List<VmIdentity> identities(String where) throws VmException {
+    return daemon(where).domains.stream()
+        .map(each -> new VmIdentity(each.uuid, each.name))
+        .toList();
   }
 
   @Override

@@ -145,6 +145,8 @@ class OverviewTest {
   @Test
   void anOverdueScheduleIsListedUntilItsFixRuns() {
     bed.call(ScheduleOperations.SET, new SetSchedule("main/shop", "24h", null, "100", null, null));
+    assertThat(attention()).isEmpty();
+    pass(Duration.ofMinutes(56));
     applyFix(onlyItem(AttentionKind.SCHEDULE_FAILED));
     pass(Duration.ofMinutes(65));
     assertThat(attention()).isEmpty();

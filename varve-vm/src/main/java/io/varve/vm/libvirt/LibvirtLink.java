@@ -6,6 +6,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -78,13 +79,15 @@ public final class LibvirtLink implements VmLink {
   }
 
   @Override
-  public List<String> ids(String where) throws VmException {
+  public List<VmIdentity> identities(String where) throws VmException {
     Daemon daemon = daemon(DomainAddress.parse(where));
     LibvirtConnection connection = open(daemon);
     try {
       return daemon.answer(() -> {
         try (connection) {
-          return connection.domainUuids();
+          return connection.domainNames().entrySet().stream()
+              .map(each -> new VmIdentity(each.getKey(), each.getValue()))
+              .toList();
         }
       });
     } catch (LibvirtException e) {

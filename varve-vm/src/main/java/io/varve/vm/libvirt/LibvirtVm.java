@@ -257,6 +257,11 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public void shutDown() throws VmException {
+    order(domain.calls()::shutdown);
+  }
+
+  @Override
   public void powerOff() throws VmException {
     order(domain.calls()::destroy);
   }

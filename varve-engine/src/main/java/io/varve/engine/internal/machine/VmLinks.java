@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -54,9 +55,9 @@ public final class VmLinks {
     return link != null && link.storesDefinitions();
   }
 
-  /// See [VmLink#ids].
-  static List<String> ids(String address) throws VmException {
-    return of(address).ids(address.substring(address.indexOf(':') + 1));
+  /// See [VmLink#identities].
+  public static List<VmIdentity> identities(String address) throws VmException {
+    return of(address).identities(address.substring(address.indexOf(':') + 1));
   }
 
   /// Creates the VM at an address such as `libvirt:shop`. See [VmLink#factory].

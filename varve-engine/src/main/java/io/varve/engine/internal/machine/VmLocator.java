@@ -122,7 +122,8 @@ final class VmLocator {
   private @Nullable String search(VmRegistry.Entry entry) throws IOException {
     List<String> found = new ArrayList<>();
     if (!entry.recordedDisks().isEmpty()) {
-      for (String id : VmLinks.ids(entry.guestAddress())) {
+      for (String id :
+          VmLinks.identities(entry.guestAddress()).stream().map(VmIdentity::id).toList()) {
         String address = VmConnector.addressBeside(entry.guestAddress(), id);
         if (match(entry, address) == Match.SAME_DISKS) {
           found.add(address);

@@ -23,6 +23,7 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -39,7 +40,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Schedules, and the descriptions and expiry times of snapshots.
-public final class SchedulesImpl implements Schedules {
+public final class SchedulesImpl implements Schedules, VmSchedules {
   private final Context context;
   private final EngineServices services;
   private final Resolver resolver;
@@ -220,6 +221,14 @@ public final class SchedulesImpl implements Schedules {
       PoolSite only = pool == null ? null : resolver.pool(pool);
 
       new UpkeepRun(context, services, vms, new UpkeepReporter(heard, hooks), dryRun).run(only);
+      return true;
+    });
+  }
+
+  @Override
+  public void runFor(String vm, Consumer<UpkeepEvent> events, Hooks hooks) {
+    Problems.guard(() -> {
+      new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), false).runFor(vm);
       return true;
     });
   }

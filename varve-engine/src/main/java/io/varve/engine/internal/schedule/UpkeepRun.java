@@ -17,6 +17,7 @@ import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -95,7 +96,26 @@ final class UpkeepRun {
         units.all().stream()
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))
             .toList();
-    List<PoolSite> own = units.sites().stream().filter(site -> isIn(site, only)).toList();
+    run(units, selected, units.sites().stream().filter(site -> isIn(site, only)).toList());
+  }
+
+  void runFor(String vm) throws IOException {
+    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+    String subject = new ScheduleSubject(ScheduleSubject.Kind.VM, vm).toString();
+    units.problems().stream()
+        .filter(problem -> problem.subject().equals(subject))
+        .forEach(problem -> events.failed(subject, problem.text(), problem.cure()));
+    run(
+        units,
+        units.all().stream()
+            .filter(unit -> unit.vm() != null && unit.vm().name().equals(vm))
+            .toList(),
+        List.of());
+  }
+
+  /// @param own the pools in which snapshots expire
+  private void run(ScheduleAssignments units, List<ScheduleTarget> selected, List<PoolSite> own)
+      throws IOException {
     Set<UUID> needed = new HashSet<>();
     own.forEach(site -> needed.add(site.row().id()));
     selected.forEach(unit -> unit.disks().forEach(disk -> needed.add(disk.site().row().id())));

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.protection;
+
+import io.varve.api.Doc;
+
+@Doc("A libvirt domain.")
+public record Domain(
+    @Doc("`NAME`, or `URI#NAME` for another libvirt than the system's.") String name) {}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.protection;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Protects a VM. Settings that are left out stay as they are.")
+public record ProtectVm(
+    @Doc("A registered VM, or a libvirt domain as `NAME` or `URI#NAME`.") String vm,
+    @Doc("The retention, such as `7d` or `24h,7d,4w`; required the first time.")
+        @Nullable String keep,
+    @Doc("All destinations of its replicas, each `POOL` or `HOST:POOL`; `none` ends replication.")
+        List<String> to,
+    @Doc("The interval of boot tests, such as `1w`, or `never`.") @Nullable String testBoot,
+    @Doc(
+            "A regular expression that a boot test waits for on the serial console, instead of the"
+                + " guest agent.")
+        @Nullable String pattern,
+    @Doc(
+            "The pool for its disks that are in none; may be left out for a new VM if there is only"
+                + " one.")
+        @Nullable String pool,
+    @Doc("Devices to leave out of the pool and of boot tests, such as `vdb`.") List<String> exclude,
+    @Doc("Only check the request, and return its plan.") boolean dryRun) {}

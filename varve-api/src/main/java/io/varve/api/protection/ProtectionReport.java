@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.protection;
+
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("What was done to protect a VM, or would be.")
+public record ProtectionReport(
+    @Doc("The VM's name in Varve.") String vm,
+    @Doc("False for a plan.") boolean done,
+    @Doc("False if a step has failed. Repeating the request retries it.") boolean ok,
+    @Doc("In the order in which they run.") List<ProtectionStep> steps,
+    @Doc("What the protection does not cover.") List<String> notes,
+    @Doc("For a new ssh destination: the lines for `~/.ssh/authorized_keys` there.")
+        List<String> authorizedKeys) {}

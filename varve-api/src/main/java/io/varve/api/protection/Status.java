@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.protection;
+
+import io.varve.api.Doc;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.OverviewRow;
+import io.varve.api.system.PoolSummary;
+import java.time.Instant;
+import java.util.List;
+
+@Doc("The protection of all VMs.")
+public record Status(
+    @Doc("False if an item is urgent, or if a part could not be read.") boolean ok,
+    @Doc("When it was collected.") Instant time,
+    @Doc("The registered VMs, by name.") List<OverviewRow> vms,
+    @Doc("The pools, by name.") List<PoolSummary> pools,
+    @Doc("The same items as in the overview.") List<AttentionItem> attention,
+    @Doc(
+            "The libvirt domains that are not registered; empty unless the caller is an"
+                + " administrator.")
+        List<Domain> domains) {}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.system;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("What upkeep does for a VM or disk.")
+public record Protection(
+    @Doc("The retention of its schedule; null unless all its disks have one.")
+        @Nullable String keep,
+    @Doc("The destinations that all its disks are replicated to.") List<String> to,
+    @Doc("The interval of its boot tests.") @Nullable String testBoot) {}

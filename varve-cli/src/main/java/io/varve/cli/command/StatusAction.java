@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.protection.Domain;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.protection.Status;
+import io.varve.api.recovery.Verification;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.OverviewRow;
+import io.varve.api.system.PoolSummary;
+import io.varve.api.system.SystemRequest;
+import io.varve.cli.ExitCode;
+import io.varve.cli.text.Table;
+import io.varve.ops.Enums;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+
+/// `varve status`.
+@Command(
+    name = "status",
+    description = {
+      "Shows whether every VM is protected, and what needs fixing.",
+      "SNAPSHOT, REPLICA and BOOT TEST are the ages of the newest ones. A problem begins with '!'"
+          + " and makes the exit code 1: something that was set up is not happening, or data is"
+          + " damaged. A VM for which nothing was set up is listed, but is no problem.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {"  varve status", "  varve status --json"})
+final class StatusAction extends Action {
+  @Override
+  void run(Session session) {
+    Status status = session.call(ProtectionOperations.STATUS, new SystemRequest());
+    session.answer(status, vms(status), "no VMs yet: varve vm protect DOMAIN --keep 7d");
+    List<String> lines = new ArrayList<>();
+    if (!session.script() && !status.pools().isEmpty()) {
+      lines.add("");
+      lines.addAll(session.table(pools(session, status), ""));
+      lines.add("");
+    }
+    for (AttentionItem item : status.attention()) {
+      lines.add(
+          "%s %s %s: %s"
+              .formatted(
+                  item.urgent() ? "!" : "note:",
+                  Enums.word(item.subjectKind()),
+                  item.subject(),
+                  item.message()));
+      lines.add("  cure: " + item.fix().description());
+    }
+    List<String> unprotected =
+        Stream.concat(
+                status.vms().stream()
+                    .filter(vm -> vm.protection().keep() == null)
+                    .map(OverviewRow::name),
+                status.domains().stream().map(Domain::name))
+            .toList();
+    if (!unprotected.isEmpty()) {
+      lines.add("not protected: " + String.join(", ", unprotected));
+      lines.add(
+          "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(unprotected.getFirst())));
+    }
+    if (status.ok()) {
+      lines.add("no problems found");
+    } else {
+      session.exitWith(ExitCode.ERROR);
+    }
+    if (!session.script()) {
+      session.also(lines);
+    } else if (!status.ok()) {
+      lines.forEach(session::note);
+    }
+  }
+
+  private static Table vms(Status status) {
+    Table table =
+        new Table(
+            Column.left("VM"),
+            Column.left("STATE"),
+            Column.left("KEEPS"),
+            Column.right("SNAPSHOT"),
+            Column.right("REPLICA"),
+            Column.right("BOOT TEST"));
+    for (OverviewRow vm : status.vms()) {
+      Verification test = vm.bootTest();
+      table.row(
+          vm.name(),
+          Enums.word(Objects.requireNonNull(vm.status())),
+          Objects.requireNonNullElse(vm.protection().keep(), "-"),
+          vm.newestSnapshot() == null ? "-" : age(vm.newestSnapshot().ageSeconds()),
+          vm.newestReplica() == null ? "-" : age(vm.newestReplica().ageSeconds()),
+          test == null
+              ? "-"
+              : test.passed()
+                  ? age(Duration.between(test.time(), status.time()).toSeconds())
+                  : "failed");
+    }
+    return table.withColumn("HOST", status.vms().stream().map(OverviewRow::host).toList());
+  }
+
+  private static Table pools(Session session, Status status) {
+    Table table =
+        new Table(
+            Column.left("POOL"), Column.right("DISKS"), Column.right("USED"), Column.right("FREE"));
+    for (PoolSummary pool : status.pools()) {
+      Long free = pool.freeBytes();
+      table.row(
+          pool.name(),
+          pool.disks(),
+          session.size(pool.usedBytes()),
+          free == null ? "-" : session.size(free));
+    }
+    return table;
+  }
+
+  private static String age(long seconds) {
+    Duration age = Duration.ofSeconds(Math.max(0, seconds));
+    if (age.toHours() < 2) {
+      return age.toMinutes() + " min";
+    }
+    return age.toDays() < 2 ? age.toHours() + " h" : age.toDays() + " d";
+  }
+}

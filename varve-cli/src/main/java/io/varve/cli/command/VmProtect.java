@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.protection.ProtectionReport;
+import io.varve.api.protection.ProtectionStep;
+import io.varve.api.protection.UnprotectVm;
+import io.varve.cli.ExitCode;
+import io.varve.cli.UsageException;
+import io.varve.ops.Enums;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve vm protect`.
+@Command(
+    name = "protect",
+    description = {
+      "Sets up snapshots, replication and boot tests of a VM.",
+      "It checks everything and shows its plan. Then it moves the disks of a libvirt domain into a"
+          + " pool, sets the schedule and the pool's scrub, enables the upkeep timer, and takes and"
+          + " sends the first snapshot. The VM keeps running.",
+      "",
+      "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
+          + " left out stay as they are. 'varve status' shows whether the protection works.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  varve vm protect shop --keep 7d",
+      "  varve vm protect shop --keep 24h,7d --to backup@nas:vault --test-boot 1w",
+      "  varve vm protect shop --off",
+    })
+final class VmProtect extends Action {
+  @Parameters(paramLabel = "VM", description = "a registered VM, or a libvirt domain")
+  String vm = "";
+
+  @Option(
+      names = "--keep",
+      paramLabel = "RULE",
+      description = "the snapshots to keep, such as 7d or 24h,7d,4w")
+  @Nullable String keep;
+
+  @Option(
+      names = "--to",
+      paramLabel = "DEST",
+      description = "replicate to POOL or HOST:POOL, and nowhere else; may be repeated; or none")
+  List<String> to = new ArrayList<>();
+
+  @Option(
+      names = "--test-boot",
+      paramLabel = "INTERVAL",
+      description = "boot the newest snapshot now and at this interval, such as 1w; or never")
+  @Nullable String testBoot;
+
+  @Option(
+      names = "--pattern",
+      paramLabel = "REGEX",
+      description = "what a boot test waits for on the serial console, instead of the guest agent")
+  @Nullable String pattern;
+
+  @Option(
+      names = "--pool",
+      paramLabel = "POOL",
+      description = "for its disks that are in no pool; needed if there are several")
+  @Nullable String pool;
+
+  @Option(
+      names = "--exclude",
+      paramLabel = "DEVICE",
+      description = "leave out this disk, such as vdb; may be repeated")
+  List<String> exclude = new ArrayList<>();
+
+  @Option(names = "--off", description = "end the protection; snapshots and replicas stay")
+  boolean off;
+
+  @Option(
+      names = {"-n", "--dry-run"},
+      description = "show the plan, and change nothing")
+  boolean dryRun;
+
+  @Override
+  void run(Session session) {
+    if (off
+        && (Stream.of(keep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
+            || !to.isEmpty()
+            || !exclude.isEmpty())) {
+      throw new UsageException(
+          "--off ends all protection, and takes no settings",
+          "to end one part, use --to none or --test-boot never");
+    }
+    if (!dryRun && !off && !session.json()) {
+      session.also(steps(call(session, true)));
+      session.terminal().flush();
+    }
+    ProtectionReport report = call(session, dryRun);
+    List<String> lines = steps(report);
+    report.notes().forEach(note -> lines.add("  note: " + note));
+    if (!report.authorizedKeys().isEmpty()) {
+      lines.add("restrict the keys in ~/.ssh/authorized_keys on the backup host:");
+      report.authorizedKeys().forEach(line -> lines.add("  " + line));
+    }
+    if (dryRun) {
+      lines.add("nothing was changed");
+    }
+    session.answer(report, lines);
+    if (!report.ok()) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private ProtectionReport call(Session session, boolean planOnly) {
+    return off
+        ? session.call(ProtectionOperations.UNPROTECT, new UnprotectVm(vm, planOnly))
+        : session.call(
+            ProtectionOperations.PROTECT,
+            new ProtectVm(vm, keep, to, testBoot, pattern, pool, exclude, planOnly));
+  }
+
+  private List<String> steps(ProtectionReport report) {
+    List<String> lines =
+        new ArrayList<>(List.of("vm %s: %s".formatted(report.vm(), outcome(report))));
+    for (ProtectionStep step : report.steps()) {
+      String part = Enums.word(step.part()).replace('-', ' ');
+      if (step.problem() == null) {
+        lines.add("  %-9s  %s".formatted(part, step.text()));
+      } else {
+        lines.add("! %-9s  failed to %s: %s".formatted(part, step.text(), step.problem()));
+        if (step.cure() != null) {
+          lines.add("  cure: " + step.cure());
+        }
+      }
+    }
+    return lines;
+  }
+
+  private String outcome(ProtectionReport report) {
+    if (report.steps().isEmpty()) {
+      return "has no protection of its own";
+    }
+    if (!report.done()) {
+      return "plan";
+    }
+    return off
+        ? "no longer protected"
+        : report.ok() ? "protected" : "not fully protected; repeat the command after the fix";
+  }
+}

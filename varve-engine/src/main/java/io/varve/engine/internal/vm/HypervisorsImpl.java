@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.machine.LayerLimits;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmLinks;
+import io.varve.engine.internal.machine.VmRegistry;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Waits;
+import io.varve.engine.view.Hypervisors;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Implements [Hypervisors].
+public record HypervisorsImpl(Context context, VmConnector connector, VmDisks disks)
+    implements Hypervisors {
+  private static final Duration POLL = Duration.ofMillis(200);
+  private static final String SYSTEM = "libvirt:*";
+
+  /// The sockets of the monolithic daemon and of the modular one.
+  private static final List<Path> SYSTEM_SOCKETS =
+      List.of(Path.of("/run/libvirt/libvirt-sock"), Path.of("/run/libvirt/virtqemud-sock"));
+
+  @Override
+  public List<String> unregistered() {
+    return Problems.guard(() -> {
+      Set<String> hypervisors = new TreeSet<>();
+      if (SYSTEM_SOCKETS.stream().anyMatch(Files::isWritable)) {
+        hypervisors.add(SYSTEM);
+      }
+      Set<String> registered = new HashSet<>();
+      for (VmRegistry.Entry vm : connector.registry().all()) {
+        if (vm.hasDefinition()) {
+          hypervisors.add(VmConnector.addressBeside(vm.guestAddress(), "*"));
+          registered.add(Objects.requireNonNullElse(vm.id(), vm.guestAddress()));
+        }
+      }
+      // Two addresses may lead to one hypervisor.
+      Map<String, String> found = new HashMap<>();
+      for (String hypervisor : hypervisors) {
+        for (VmIdentity vm : VmLinks.identities(hypervisor)) {
+          String address = VmConnector.addressBeside(hypervisor, vm.name());
+          if (!registered.contains(vm.id()) && !registered.contains(address)) {
+            found.putIfAbsent(vm.id(), address);
+          }
+        }
+      }
+      return found.values().stream().sorted().toList();
+    });
+  }
+
+  @Override
+  public int safeLayers(String address) {
+    return Problems.guard(() -> {
+      try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+        return new LayerLimits(context.config()).of(runner.vm());
+      }
+    });
+  }
+
+  @Override
+  public void start(String vm) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      // An interrupted operation may have left an outdated path in the definition.
+      disks.requireFinished(vm);
+      VmState state = state(vm);
+      if (state == VmState.OFF) {
+        VmConnector.factory(connector.registry().require(vm).guestAddress()).start();
+      } else if (state != VmState.RUNNING) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '" + vm + "' is paused",
+            "Check why with 'virsh domstate --reason', then continue it with 'virsh resume'.");
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public void shutDown(String vm, Duration timeout) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      try (Runner guest = connector.connectGuest(vm)) {
+        if (guest.vm().state() != VmState.OFF) {
+          guest.vm().shutDown();
+        }
+      }
+      for (Duration left = timeout; state(vm) != VmState.OFF; left = left.minus(POLL)) {
+        if (!left.isPositive()) {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "the guest of VM '%s' has not shut down after %d s"
+                  .formatted(vm, timeout.toSeconds()),
+              "Wait for it, or cut its power: varve vm stop %s --force".formatted(vm));
+        }
+        Waits.pause(context.config(), POLL);
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public void powerOff(String vm) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      try (Runner guest = connector.connectGuest(vm)) {
+        if (guest.vm().state() != VmState.OFF) {
+          guest.vm().powerOff();
+        }
+      }
+      return true;
+    });
+  }
+
+  private VmState state(String vm) throws IOException {
+    try (Runner guest = connector.connectGuest(vm)) {
+      return guest.vm().state();
+    } catch (VmGoneException _) {
+      // A transient domain disappears when it stops.
+      return VmState.OFF;
+    }
+  }
+
+  private void requireDefined(String vm) throws IOException {
+    connector.registry().requireListed(vm);
+    if (!connector.registry().require(vm).hasDefinition()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '" + vm + "' is not a libvirt domain, so Varve cannot start or stop it",
+          "Use the program that runs it.");
+    }
+  }
+}

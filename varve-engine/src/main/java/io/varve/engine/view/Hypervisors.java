@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import io.varve.engine.Varve;
+import java.time.Duration;
+import java.util.List;
+
+/// Asks the hypervisors that store VM definitions, about VMs that need not be registered. Every
+/// method may be called from any thread and throws [io.varve.engine.VarveException].
+public interface Hypervisors {
+  static Hypervisors of(Varve engine) {
+    return EngineViews.of(engine).hypervisors();
+  }
+
+  /// The addresses of the VMs that are not registered: those of the system's libvirt, and of every
+  /// hypervisor that has a registered VM.
+  List<String> unregistered();
+
+  /// The most layers with which a disk of the VM at this address starts.
+  int safeLayers(String address);
+
+  /// Starts a registered VM, unless it is running.
+  void start(String vm);
+
+  /// Asks the guest to shut down, and waits for that. Does nothing if the VM is off.
+  void shutDown(String vm, Duration timeout);
+
+  /// Stops the VM as a power failure does. Does nothing if it is off.
+  void powerOff(String vm);
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.copy.ForgetReplicas;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.engine.Copies;
+import io.varve.engine.Varve;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
+import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Verifications;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.machine.VmResults;
+import java.util.Collections;
+import java.util.List;
+
+/// Plans the end of a VM's protection. No snapshot or replica is deleted.
+final class ProtectionEnd {
+  private ProtectionEnd() {}
+
+  static ProtectionPlan plan(String vm, OperationContext context) {
+    Varve varve = context.varve();
+    VmView view = VmRollbacks.of(varve).inspect(vm);
+    VmResults.pools(view).forEach(context::concerns);
+    CurrentProtection current = CurrentProtection.of(varve, vm);
+    ProtectionPlan plan = new ProtectionPlan(vm);
+    if (current.bootTest() != null) {
+      endBootTests(plan, context);
+    }
+    // Before the schedule: without one, replication takes a snapshot at every upkeep.
+    for (String to : current.to()) {
+      plan.require(
+          ProtectionPart.REPLICA, "stop replicating to " + to, () -> forget(vm, to, context));
+    }
+    Schedule schedule = current.schedule();
+    if (schedule != null) {
+      plan.require(
+          ProtectionPart.SCHEDULE,
+          "remove the schedule",
+          () -> {
+            varve.schedules().remove(schedule.subject());
+            return "removed; its snapshots stay until you delete them";
+          });
+    }
+    noteWhatRemains(plan, varve, view);
+    return plan;
+  }
+
+  static void endBootTests(ProtectionPlan plan, OperationContext context) {
+    plan.require(
+        ProtectionPart.BOOT_TEST,
+        "stop the boot tests",
+        () -> {
+          Verifications.of(context.varve()).unschedule(plan.vm());
+          return "stopped";
+        });
+  }
+
+  static String forget(String vm, String to, OperationContext context) {
+    CopyHandlers.forget(new ForgetReplicas(CurrentProtection.subject(vm), to), context);
+    return "no longer replicated to %s; the replica stays".formatted(to);
+  }
+
+  private static void noteWhatRemains(ProtectionPlan plan, Varve varve, VmView vm) {
+    List<String> disks = VmResults.disksInPools(vm);
+    for (ScheduleView view : varve.schedules().list()) {
+      ScheduleSubject subject = view.schedule().subject();
+      boolean applies =
+          switch (subject.kind()) {
+            case VM -> false;
+            case DISK -> disks.contains(subject.name());
+            case POOL -> VmResults.pools(vm).contains(subject.name());
+          };
+      if (applies && !view.schedule().keep().isNone()) {
+        plan.notes.add("the schedule of %s still applies".formatted(subject));
+      }
+    }
+    for (Copies.Followed each : varve.copies().followed()) {
+      if (!each.what().equals(CurrentProtection.subject(vm.name()))
+          && !Collections.disjoint(each.disks(), disks)) {
+        plan.notes.add("%s is still replicated to %s".formatted(each.what(), each.to()));
+      }
+    }
+  }
+}

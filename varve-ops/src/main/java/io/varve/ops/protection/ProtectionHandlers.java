@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.Permission;
+import io.varve.api.protection.Domain;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.engine.view.Hypervisors;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.system.Overviews;
+import io.varve.ops.vm.VmAddresses;
+import java.util.List;
+
+/// The handlers of [ProtectionOperations].
+public final class ProtectionHandlers {
+  private ProtectionHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(
+        ProtectionOperations.PROTECT,
+        (request, context) -> new ProtectionPlanner(request, context).plan().run(request.dryRun()));
+    handlers.add(
+        ProtectionOperations.UNPROTECT,
+        (request, context) -> ProtectionEnd.plan(request.vm(), context).run(request.dryRun()));
+    handlers.add(ProtectionOperations.LIST_DOMAINS, (_, context) -> domains(context));
+    handlers.add(
+        ProtectionOperations.STATUS,
+        (_, context) ->
+            Overviews.status(
+                context,
+                () -> context.caller().has(Permission.ADMINISTER) ? domains(context) : List.of()));
+  }
+
+  private static List<Domain> domains(OperationContext context) {
+    return Hypervisors.of(context.varve()).unregistered().stream()
+        .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
+        .toList();
+  }
+}

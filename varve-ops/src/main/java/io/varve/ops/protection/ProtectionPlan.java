@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.api.protection.ProtectionReport;
+import io.varve.api.protection.ProtectionStep;
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.ops.Problems;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/// The steps that change a VM's protection. Each is idempotent, so an interrupted request needs no
+/// recovery: repeating it does the rest.
+final class ProtectionPlan {
+  /// Performs a step, and returns what it has done.
+  interface Action {
+    String run() throws IOException;
+  }
+
+  /// @param essential its failure is that of the request, and no later step runs
+  private record Step(ProtectionPart part, String text, boolean essential, Action action) {}
+
+  private final String vm;
+  private final List<Step> steps = new ArrayList<>();
+  final List<String> notes = new ArrayList<>();
+  final List<String> authorizedKeys = new ArrayList<>();
+
+  ProtectionPlan(String vm) {
+    this.vm = vm;
+  }
+
+  String vm() {
+    return vm;
+  }
+
+  /// Adds a step that all later ones need.
+  void require(ProtectionPart part, String text, Action action) {
+    steps.add(new Step(part, text, true, action));
+  }
+
+  /// Adds a step whose failure is reported in the result.
+  void attempt(ProtectionPart part, String text, Action action) {
+    steps.add(new Step(part, text, false, action));
+  }
+
+  ProtectionReport run(boolean dryRun) throws IOException {
+    List<ProtectionStep> results = new ArrayList<>();
+    for (Step step : steps) {
+      results.add(dryRun ? new ProtectionStep(step.part, step.text, null, null) : run(step));
+    }
+    boolean ok = results.stream().allMatch(each -> each.problem() == null);
+    return new ProtectionReport(
+        vm, !dryRun, ok, results, notes.stream().distinct().toList(), authorizedKeys);
+  }
+
+  private static ProtectionStep run(Step step) throws IOException {
+    try {
+      return new ProtectionStep(step.part, step.action.run(), null, null);
+    } catch (VarveException | ApiException e) {
+      if (step.essential || e instanceof CancelledException) {
+        throw e;
+      }
+      Problem problem = Problems.of(e);
+      return new ProtectionStep(step.part, step.text, problem.detail(), problem.cure());
+    }
+  }
+
+  static ApiException failure(String reason, String cure) {
+    return new ApiException(Problem.of(422, "vm-refused", reason, cure.isEmpty() ? null : cure));
+  }
+}

@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.api.recovery.ScheduleVerification;
+import io.varve.api.recovery.Verification;
+import io.varve.api.recovery.VerifyVm;
+import io.varve.api.relocate.AdoptVm;
+import io.varve.api.relocate.RelocatedDisk;
+import io.varve.api.relocate.RelocationReport;
+import io.varve.api.schedule.SetSchedule;
+import io.varve.api.scrub.SetScrubSchedule;
+import io.varve.api.vm.ExcludedDisk;
+import io.varve.engine.Varve;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.Addresses;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import io.varve.ops.hook.SnapshotHooks;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.recovery.VerificationHandlers;
+import io.varve.ops.relocate.RelocateHandlers;
+import io.varve.ops.schedule.ScheduleHandlers;
+import io.varve.ops.scrub.ScrubHandlers;
+import io.varve.ops.system.SystemdUnit;
+import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Checks a request to protect a VM, and plans its steps. It changes nothing.
+final class ProtectionPlanner {
+  private static final String SCRUB_INTERVAL = "30d";
+  private static final String NEVER = "never";
+
+  private final ProtectVm request;
+  private final OperationContext context;
+  private final Varve varve;
+
+  /// The addresses that the VM's disks have once they are all adopted.
+  private final Set<String> disks = new LinkedHashSet<>();
+
+  ProtectionPlanner(ProtectVm request, OperationContext context) {
+    this.request = request;
+    this.context = context;
+    this.varve = context.varve();
+  }
+
+  ProtectionPlan plan() throws IOException {
+    VmView known = registered(request.vm());
+    String domain = known == null ? request.vm() : domain(known);
+    AdoptVm adopt = null;
+    RelocationReport adoption = null;
+    if (domain != null
+        && (known == null || request.pool() != null || VmResults.disksInPools(known).isEmpty())) {
+      adopt = new AdoptVm(domain, request.pool(), null, request.exclude(), false, false);
+      adoption =
+          RelocateHandlers.adopt(
+              new AdoptVm(domain, request.pool(), null, request.exclude(), false, true), context);
+      // The domain may be registered under another name.
+      known = registered(Objects.requireNonNull(adoption.vm()));
+    }
+    ProtectionPlan plan =
+        new ProtectionPlan(
+            known != null
+                ? known.name()
+                : Objects.requireNonNull(Objects.requireNonNull(adoption).vm()));
+    CurrentProtection current =
+        known == null ? CurrentProtection.NONE : CurrentProtection.of(varve, known.name());
+    if (known != null) {
+      disks.addAll(VmResults.disksInPools(known));
+    }
+    if (adopt != null && adoption != null) {
+      adopt(plan, adopt, adoption, known == null);
+    } else if (known != null) {
+      leftOut(plan, VmResults.excluded(known.excluded()));
+    }
+    requireDisks(plan.vm(), known);
+
+    schedule(plan, current, known, adoption);
+    scrub(plan);
+    timer(plan);
+    plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
+    new ReplicaSteps(context, plan, pools()).add(request.to(), current.to());
+    bootTest(plan, current);
+    return plan;
+  }
+
+  private @Nullable VmView registered(String name) {
+    return VmDirectory.of(varve).list().stream().anyMatch(vm -> vm.name().equals(name))
+        ? VmRollbacks.of(varve).inspect(name)
+        : null;
+  }
+
+  /// Null unless libvirt opens the VM's files.
+  private static @Nullable String domain(VmView vm) {
+    return VmAddresses.isLibvirt(vm.address())
+        ? vm.address().substring(VmAddresses.LIBVIRT.length())
+        : null;
+  }
+
+  private List<String> pools() {
+    return disks.stream().map(Addresses::pool).distinct().toList();
+  }
+
+  /// An adoption without disks still runs, because it completes an interrupted one.
+  private void adopt(ProtectionPlan plan, AdoptVm adopt, RelocationReport preview, boolean isNew) {
+    preview.disks().forEach(disk -> disks.add(disk.to()));
+    leftOut(plan, preview.excluded());
+    plan.notes.addAll(preview.notes());
+    long bytes = preview.disks().stream().mapToLong(RelocatedDisk::copyBytes).sum();
+    String moved =
+        preview.disks().stream()
+            .map(disk -> disk.device() + " as " + disk.to())
+            .collect(Collectors.joining(", "));
+    String copy = bytes == 0 ? "without copying" : "copying about " + ByteSize.human(bytes);
+    boolean none = preview.disks().isEmpty();
+    plan.require(
+        ProtectionPart.DISKS,
+        none
+            ? (isNew ? "register the VM" : "already in a pool")
+            : "adopt %s, %s".formatted(moved, copy),
+        () -> {
+          plan.notes.addAll(RelocateHandlers.adopt(adopt, context).notes());
+          return none ? "already in a pool" : "adopted " + moved;
+        });
+  }
+
+  private static void leftOut(ProtectionPlan plan, List<ExcludedDisk> excluded) {
+    excluded.stream()
+        .filter(ExcludedDisk::writable)
+        .forEach(disk ->
+            plan.notes.add(
+                "not protected: %s (%s)"
+                    .formatted(
+                        Objects.requireNonNullElse(disk.device(), "a disk"), disk.source())));
+  }
+
+  private void requireDisks(String vm, @Nullable VmView known) {
+    if (known != null && known.problem() != null) {
+      throw ProtectionPlan.failure(
+          "VM '%s' cannot be protected now: %s".formatted(vm, known.problem()),
+          Objects.requireNonNullElse(known.cure(), "See: varve vm show " + vm));
+    }
+    if (disks.isEmpty()) {
+      throw ProtectionPlan.failure(
+          "VM '%s' has no disk that can be protected".formatted(vm),
+          "Move its disks into a pool: see varve disk adopt --help");
+    }
+    pools().forEach(context::concerns);
+    for (String pool : VmResults.externalPools(varve.pools().list())) {
+      if (pools().contains(pool)) {
+        throw ProtectionPlan.failure(
+            "VM '%s' has a disk in pool %s, which is on external storage".formatted(vm, pool),
+            "Move it to virtual storage: varve vm move %s --to POOL".formatted(vm));
+      }
+    }
+  }
+
+  private void schedule(
+      ProtectionPlan plan,
+      CurrentProtection current,
+      @Nullable VmView known,
+      @Nullable RelocationReport adoption) {
+    Schedule before = current.schedule();
+    Keep keep =
+        request.keep() != null
+            ? parse("keep", Keep::parse, request.keep())
+            : before == null ? Keep.NONE : before.keep();
+    if (keep.isNone()) {
+      throw ApiException.usage(
+          "`keep` must say which snapshots of VM '%s' to keep".formatted(plan.vm()),
+          "write: `keep` 7d for a week of daily snapshots, or 24h,7d for hourly ones too");
+    }
+    List<Schedule> ofDisks = CurrentProtection.ofDisks(varve, List.copyOf(disks));
+    if (!ofDisks.isEmpty()) {
+      Schedule own = ofDisks.getFirst();
+      throw ProtectionPlan.failure(
+          "%s has its own schedule, so the VM's snapshots would leave it out"
+              .formatted(own.subject()),
+          "Remove that schedule; its snapshots stay: varve schedule remove disk:"
+              + own.subject().name());
+    }
+    boolean same = before != null && before.keep().equals(keep);
+    if (!same) {
+      new LayerBudget(context, plan.vm(), keep).require(known, request.vm(), adoption);
+    }
+    String text =
+        "a snapshot every %s; keep %s"
+            .formatted(
+                (same && before != null ? before.every() : Cadence.of(keep)).words(), keep.words());
+    plan.require(
+        ProtectionPart.SCHEDULE,
+        text,
+        () -> {
+          if (!same) {
+            String what = CurrentProtection.subject(plan.vm());
+            ScheduleHandlers.set(
+                new SetSchedule(what, keep.toString(), null, null, null, null), context);
+          }
+          return text;
+        });
+  }
+
+  private static <T> T parse(String field, Function<String, T> parser, String text) {
+    try {
+      return parser.apply(text);
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage(
+          "`%s`: %s".formatted(field, e.getMessage()), "see: varve vm protect --help");
+    }
+  }
+
+  private void scrub(ProtectionPlan plan) {
+    for (String pool : pools()) {
+      if (Integrity.of(varve).status(pool).schedule() == null) {
+        String text = "verify the checksums of pool %s every %s".formatted(pool, SCRUB_INTERVAL);
+        plan.attempt(
+            ProtectionPart.SCRUB,
+            text,
+            () -> {
+              ScrubHandlers.schedule(
+                  new SetScrubSchedule(pool, SCRUB_INTERVAL, null, false), context);
+              return text;
+            });
+      }
+    }
+  }
+
+  private void timer(ProtectionPlan plan) throws IOException {
+    SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
+    if (!timer.existsFor(context.home())) {
+      plan.notes.add(
+          "this home has no systemd timer: run 'varve upkeep' every 15 minutes from cron");
+      return;
+    }
+    plan.attempt(
+        ProtectionPart.TIMER,
+        "enable " + timer.unit(),
+        () -> {
+          if (!timer.systemctl("enable", "--now")) {
+            throw ProtectionPlan.failure(
+                "systemctl failed", "Run as root: systemctl enable --now " + timer.unit());
+          }
+          return timer.unit() + " is running";
+        });
+  }
+
+  private String snapshot(ProtectionPlan plan) {
+    List<UpkeepEvent> events = new ArrayList<>();
+    VmSchedules.of(varve).runFor(plan.vm(), events::add, new SnapshotHooks(context, context::warn));
+    for (UpkeepEvent event : events) {
+      if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
+        throw ProtectionPlan.failure(event.text(), event.cure());
+      }
+    }
+    return events.isEmpty()
+        ? "none is due"
+        : events.stream().map(UpkeepEvent::text).distinct().collect(Collectors.joining("; "));
+  }
+
+  private void bootTest(ProtectionPlan plan, CurrentProtection current) {
+    Verifications.Schedule before = current.bootTest();
+    String every = request.testBoot();
+    if (NEVER.equals(every)) {
+      if (before != null) {
+        ProtectionEnd.endBootTests(plan, context);
+      }
+      return;
+    }
+    if (every == null && request.pattern() == null) {
+      return;
+    }
+    if (every == null && before == null) {
+      throw ApiException.usage("`pattern` needs `testBoot`", "write: `testBoot` 1w");
+    }
+    Cadence cadence =
+        every == null
+            ? Objects.requireNonNull(before).every()
+            : parse("testBoot", Cadence::parse, every);
+    Verifications.Spec old = before == null ? null : before.spec();
+    String pattern = request.pattern() != null || old == null ? request.pattern() : old.pattern();
+    if (pattern != null) {
+      parse("pattern", text -> Pattern.compile(text).pattern(), pattern);
+    }
+    String timeout = old == null ? null : old.timeout().toSeconds() + "s";
+    String libvirt = old == null ? null : old.libvirt();
+    List<String> exclude =
+        !request.exclude().isEmpty() || old == null ? request.exclude() : old.exclude();
+    String vm = plan.vm();
+    plan.attempt(
+        ProtectionPart.BOOT_TEST,
+        "boot the newest snapshot now, and every " + cadence.words(),
+        () -> {
+          VerificationHandlers.schedule(
+              new ScheduleVerification(
+                  vm, null, cadence.toString(), pattern, timeout, libvirt, exclude),
+              context);
+          Verification test =
+              VerificationHandlers.verify(
+                      new VerifyVm(vm, null, null, pattern, timeout, libvirt, exclude), context)
+                  .verification();
+          if (!test.passed()) {
+            throw ProtectionPlan.failure(
+                test.detail(),
+                "If the guest has no agent, name a text of its serial console: varve vm protect %s --pattern 'login:'"
+                    .formatted(vm));
+          }
+          return "@%s booted; repeated every %s".formatted(test.snapshot(), cadence.words());
+        });
+  }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.copy.FailedTransfer;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.Transfer;
+import io.varve.api.copy.Transfers;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.engine.CancelledException;
+import io.varve.engine.Copies;
+import io.varve.engine.VarveException;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.PeerLink;
+import io.varve.ops.peer.ReplicaLinks;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+
+/// Checks the destinations of a VM's replicas, and plans their transfers.
+///
+/// @param pools those of the VM's disks
+record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> pools) {
+  private static final List<String> NONE = List.of("none");
+
+  /// @param requested empty to keep the current destinations
+  void add(List<String> requested, List<String> current) throws IOException {
+    List<String> wanted =
+        requested.isEmpty()
+            ? current
+            : requested.equals(NONE)
+                ? List.of()
+                : requested.stream()
+                    .map(to -> Destination.parse(to).toString())
+                    .distinct()
+                    .toList();
+    Set<String> sent = new HashSet<>();
+    for (String to : wanted) {
+      if (!current.contains(to)) {
+        check(Destination.parse(to));
+      }
+      plan.attempt(
+          ProtectionPart.REPLICA,
+          "replicate to %s now, and after every snapshot".formatted(to),
+          () -> {
+            String result = send(to);
+            sent.add(to);
+            return result;
+          });
+    }
+    for (String to : current) {
+      if (!wanted.contains(to)) {
+        plan.attempt(
+            ProtectionPart.REPLICA,
+            "stop replicating to " + to,
+            () -> {
+              if (!sent.containsAll(wanted)) {
+                throw ProtectionPlan.failure(
+                    "it continues until the other replicas are complete", "");
+              }
+              return ProtectionEnd.forget(plan.vm(), to, context);
+            });
+      }
+    }
+    if (wanted.isEmpty()) {
+      plan.notes.add(
+          "a snapshot is lost with its disk; replicate it too: varve vm protect %s --to HOST:POOL"
+              .formatted(plan.vm()));
+    }
+  }
+
+  /// Connects as upkeep will, without a terminal for a password.
+  private void check(Destination to) throws IOException {
+    ReplicaLinks.authorized(to, context);
+    if (to.disk() != null || (to.host() == null && pools.contains(to.pool()))) {
+      throw ApiException.usage(
+          "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
+          "write POOL, HOST:POOL or USER@HOST:POOL");
+    }
+    List<String> keys = to.host() == null ? List.of() : AuthorizedKeys.lines(context, to);
+    try {
+      PeerLink.Connected connected =
+          PeerLink.toReceiver(context, context.varve().copies(), to, true);
+      try (PeerLink _ = connected.link();
+          Copies.Connection _ = connected.client()) {
+        if (context.varve().copies().followed().stream()
+            .noneMatch(each -> each.to().equals(to.toString()))) {
+          plan.authorizedKeys.addAll(keys);
+        }
+      }
+    } catch (VarveException e) {
+      if (keys.isEmpty() || e instanceof CancelledException) {
+        throw e;
+      }
+      throw new ApiException(
+          Problem.of(
+              422,
+              Problems.of(e).code(),
+              "cannot replicate to %s: %s".formatted(to, e.reason()),
+              ("Connect once with ssh to accept the host key, check that the pool exists there, and"
+                      + " add these lines to ~/.ssh/authorized_keys of %s:%n%s")
+                  .formatted(to.host(), String.join("\n", keys))),
+          e);
+    }
+  }
+
+  private String send(String to) throws IOException {
+    String what = CurrentProtection.subject(plan.vm());
+    Transfers result = CopyHandlers.send(new SendDisks(what, to, true, true, null, false), context);
+    result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
+    if (!result.failed().isEmpty()) {
+      FailedTransfer failure = result.failed().getFirst();
+      throw ProtectionPlan.failure(failure.disk() + ": " + failure.reason(), failure.cure());
+    }
+    for (Transfer transfer : result.copies()) {
+      if (transfer.problem() != null || transfer.snapshot() == null) {
+        String reason =
+            Objects.requireNonNullElse(transfer.problem(), "it has no snapshot to send");
+        throw ProtectionPlan.failure(transfer.disk() + ": " + reason, "");
+      }
+    }
+    long bytes = result.copies().stream().mapToLong(Transfer::sentBytes).sum();
+    return "%s has the newest snapshot; %s sent".formatted(to, ByteSize.human(bytes));
+  }
+}

@@ -1,0 +1,3 @@
+// SPDX-License-Identifier: Apache-2.0
+/// Protects a VM by combining the handlers of other features.
+package io.varve.ops.protection;

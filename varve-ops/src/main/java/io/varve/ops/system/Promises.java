@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.system;
+
+import io.varve.api.recovery.Verification;
+import io.varve.api.recovery.VerificationSchedule;
+import io.varve.api.system.Protection;
+import io.varve.engine.Varve;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.recovery.VerificationHandlers;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// What upkeep has been told to do, and its results. The overview, the status and the metrics all
+/// judge them with [LapsedPromises].
+///
+/// @param checksums by the name of each usable pool on virtual storage
+/// @param bootTests the latest of each VM in each pool
+public record Promises(
+    List<ScheduleView> schedules,
+    List<CopyView> replicas,
+    Map<String, IntegrityStatus> checksums,
+    List<VerificationSchedule> bootSchedules,
+    List<Verification> bootTests) {
+
+  static Promises read(OperationContext context, List<PoolView> pools, Gaps gaps) {
+    Varve varve = context.varve();
+    Map<String, IntegrityStatus> checksums = new TreeMap<>();
+    for (PoolView pool : pools) {
+      if (pool.kind() == PoolKind.VIRTUAL && pool.problem() == null) {
+        String name = pool.name();
+        checksums.putAll(
+            gaps.attempt(
+                "the checksums of pool " + name,
+                () -> Map.of(name, Integrity.of(varve).status(name)),
+                Map.of()));
+      }
+    }
+    gaps.list("the schedules", varve.schedules()::unreadable)
+        .forEach(why -> gaps.add("a schedule", why));
+    return new Promises(
+        gaps.list("the schedules", varve.schedules()::list),
+        varve.copies().list((pool, why) -> gaps.add("the replicas of pool " + pool, why.reason())),
+        checksums,
+        gaps.list("the boot tests", () -> VerificationHandlers.schedules(context)),
+        gaps.list("the boot tests", () -> VerificationHandlers.latest(context)));
+  }
+
+  /// @param vm null for a disk without a VM
+  Protection of(@Nullable String vm, List<String> disks) {
+    List<Keep> rules = disks.stream().map(disk -> keep(vm, disk)).toList();
+    Map<String, Long> followed =
+        replicas.stream()
+            .filter(each ->
+                disks.contains(each.disk()) && (each.following() || each.followedElsewhere()))
+            .collect(Collectors.groupingBy(CopyView::to, TreeMap::new, Collectors.counting()));
+    followed.values().removeIf(count -> count < disks.size());
+    return new Protection(
+        rules.isEmpty() || rules.contains(Keep.NONE) ? null : rules.getFirst().toString(),
+        List.copyOf(followed.keySet()),
+        bootSchedules.stream()
+            .filter(each -> each.vm().equals(vm))
+            .map(VerificationSchedule::every)
+            .findFirst()
+            .orElse(null));
+  }
+
+  /// The most specific schedule applies.
+  private Keep keep(@Nullable String vm, String disk) {
+    return keep(ScheduleSubject.Kind.DISK, disk)
+        .or(() -> keep(ScheduleSubject.Kind.VM, vm))
+        .or(() -> keep(ScheduleSubject.Kind.POOL, Addresses.pool(disk)))
+        .orElse(Keep.NONE);
+  }
+
+  private Optional<Keep> keep(ScheduleSubject.Kind kind, @Nullable String name) {
+    return schedules.stream()
+        .map(ScheduleView::schedule)
+        .filter(each -> each.subject().kind() == kind && each.subject().name().equals(name))
+        .map(Schedule::keep)
+        .findFirst();
+  }
+
+  /// Tests of a replica in another pool do not count: it may be that of another host's VM.
+  @Nullable Verification bootTest(String vm, List<String> disks) {
+    return bootTests.stream()
+        .filter(each -> each.vm().equals(vm))
+        .filter(each -> disks.stream().map(Addresses::pool).anyMatch(each.pool()::equals))
+        .max(Comparator.comparing(Verification::time))
+        .orElse(null);
+  }
+
+  /// True if there is any work for upkeep.
+  boolean any() {
+    return schedules.stream().anyMatch(each -> !each.schedule().keep().isNone())
+        || replicas.stream().anyMatch(CopyView::following)
+        || !bootSchedules.isEmpty()
+        || checksums.values().stream().anyMatch(each -> each.schedule() != null);
+  }
+}

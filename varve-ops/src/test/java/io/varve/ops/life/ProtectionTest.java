@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.life;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.api.Role;
+import io.varve.api.metrics.MetricsOperations;
+import io.varve.api.protection.Domain;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.api.protection.ProtectionReport;
+import io.varve.api.protection.ProtectionStep;
+import io.varve.api.protection.Status;
+import io.varve.api.protection.UnprotectVm;
+import io.varve.api.recovery.ListRestorableVms;
+import io.varve.api.recovery.RestorableSnapshot;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.SetSchedule;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.Protection;
+import io.varve.api.system.SystemRequest;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.model.DiskSpec;
+import io.varve.ops.OpsBed;
+import io.varve.ops.json.ApiJson;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ProtectionTest {
+  @TempDir Path folder;
+  private Instant now = Instant.parse("2026-03-02T10:05:00Z");
+  private OpsBed bed;
+  private SimulatedLibvirt.Daemon libvirt;
+
+  @BeforeEach
+  void open() throws IOException {
+    bed = new OpsBed(folder, () -> now);
+    bed.pool("main", "a", "b", "other");
+    bed.pool("usb");
+    bed.pool("spare");
+    libvirt = new SimulatedLibvirt.Daemon(folder.resolve("libvirt"), UUID::randomUUID);
+    SimulatedDomain shop = libvirt.define("shop", null);
+    shop.files.putAll(Map.of("vda", file("main/a"), "vdb", file("main/b")));
+    Files.writeString(shop.variables, "variables");
+    bed.varve().vms().add("shop", shop.address);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    libvirt.close();
+    bed.close();
+  }
+
+  private Path file(String disk) {
+    return bed.varve().disks().path(DiskAddress.parse(disk));
+  }
+
+  private ProtectionReport protect(String keep, String... to) {
+    return bed.call(ProtectionOperations.PROTECT, request(keep, false, to));
+  }
+
+  private static ProtectVm request(String keep, boolean dryRun, String... to) {
+    return new ProtectVm("shop", keep, List.of(to), null, null, null, List.of(), dryRun);
+  }
+
+  private Status status() {
+    return bed.call(ProtectionOperations.STATUS, new SystemRequest());
+  }
+
+  private Protection protection() {
+    return status().vms().getFirst().protection();
+  }
+
+  private int snapshots(String disk) {
+    return bed.varve().snapshots().list(DiskAddress.parse(disk)).size();
+  }
+
+  private void upkeep() {
+    assertThat(bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).ok()).isTrue();
+  }
+
+  private List<String> lapsed() {
+    return bed
+        .call(
+            MetricsOperations.READ,
+            ApiJson.mapper().convertValue(Map.of(), MetricsOperations.READ.requestType()))
+        .stream()
+        .filter(gauge -> gauge.name().equals("varve_protection_lapsed"))
+        .flatMap(gauge -> gauge.samples().stream())
+        .map(sample -> sample.labels().get("kind") + " " + sample.labels().get("name"))
+        .toList();
+  }
+
+  @Test
+  void oneRequestSchedulesSnapshotsAndReplicatesOnlyThatVm() {
+    bed.call(ScheduleOperations.SET, new SetSchedule("main/other", "3d", null, null, null, null));
+
+    assertThat(protect("7d", "usb").ok()).isTrue();
+
+    assertThat(List.of("main/a", "main/b", "usb/a", "usb/b"))
+        .allMatch(disk -> snapshots(disk) == 1);
+    assertThat(snapshots("main/other")).isZero();
+    assertThat(Integrity.of(bed.varve()).status("main").schedule()).isNotNull();
+    assertThat(protection()).isEqualTo(new Protection("7d", List.of("usb"), null));
+    assertThat(status().ok()).isTrue();
+    assertThat(bed.call(RestoreOperations.LIST_VMS, new ListRestorableVms(null)))
+        .singleElement()
+        .satisfies(replica -> {
+          assertThat(replica.source()).isEqualTo("usb/shop");
+          assertThat(replica.snapshots()).singleElement().matches(RestorableSnapshot::current);
+        });
+  }
+
+  @Test
+  void aPlanAndARefusalChangeNothing() {
+    assertThat(bed.call(ProtectionOperations.PROTECT, request("7d", true, "usb")).steps())
+        .extracting(ProtectionStep::part)
+        .containsExactly(
+            ProtectionPart.SCHEDULE,
+            ProtectionPart.SCRUB,
+            ProtectionPart.SNAPSHOT,
+            ProtectionPart.REPLICA);
+    assertThat(OpsBed.refusal(() -> protect("7d", "missing"))).contains("pool-not-found");
+    assertThat(OpsBed.refusal(() -> protect("7d", "main"))).contains("usage");
+    assertThat(OpsBed.refusal(() -> protect("often"))).contains("usage");
+    assertThat(OpsBed.refusal(() -> protect(null))).contains("usage");
+
+    assertThat(bed.varve().schedules().list()).isEmpty();
+    assertThat(bed.varve().copies().followed()).isEmpty();
+    assertThat(snapshots("main/a")).isZero();
+  }
+
+  @Test
+  void aDisksOwnScheduleIsRefused() {
+    bed.call(ScheduleOperations.SET, new SetSchedule("main/b", "none", null, null, null, null));
+
+    assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
+  }
+
+  @Test
+  void aRepeatChangesOnlyWhatItNames() {
+    protect("7d", "usb");
+
+    protect("3d");
+    assertThat(protection()).isEqualTo(new Protection("3d", List.of("usb"), null));
+    protect(null, "spare");
+    assertThat(protection()).isEqualTo(new Protection("3d", List.of("spare"), null));
+    protect(null, "none");
+    assertThat(protection()).isEqualTo(new Protection("3d", List.of(), null));
+    assertThat(List.of("main/a", "usb/a", "spare/a")).allMatch(disk -> snapshots(disk) == 1);
+  }
+
+  @Test
+  void theOldDestinationStaysUntilTheNewOneIsComplete() {
+    protect("7d", "usb");
+    bed.varve().disks().create("spare", "a", DiskSpec.of(1 << 20));
+
+    assertThat(protect(null, "spare").ok()).isFalse();
+
+    assertThat(protection().to()).contains("usb");
+  }
+
+  @Test
+  void endingItKeepsTheData() {
+    protect("1d", "usb");
+
+    bed.call(ProtectionOperations.UNPROTECT, new UnprotectVm("shop", false));
+    now = now.plus(Duration.ofDays(1));
+    upkeep();
+
+    assertThat(protection()).isEqualTo(new Protection(null, List.of(), null));
+    assertThat(List.of("main/a", "usb/a")).allMatch(disk -> snapshots(disk) == 1);
+    assertThat(status().ok()).isTrue();
+  }
+
+  @Test
+  void statusAndMetricsNoticeThatUpkeepDoesNotRun() {
+    protect("7d", "usb");
+    now = now.plus(Duration.ofHours(3));
+    assertThat(status().attention())
+        .extracting(AttentionItem::message)
+        .contains("upkeep has not run for more than two hours");
+
+    now = now.plus(Duration.ofDays(1));
+    assertThat(status().ok()).isFalse();
+    assertThat(lapsed()).containsExactly("schedule-failed shop");
+
+    upkeep();
+    assertThat(status().ok()).isTrue();
+    assertThat(lapsed()).isEmpty();
+  }
+
+  @Test
+  void aLostDestinationIsNotOk() throws IOException {
+    protect("7d", "usb");
+    Files.move(folder.resolve("usb"), folder.resolve("unplugged"));
+
+    assertThat(status().ok()).isFalse();
+  }
+
+  @Test
+  void statusListsUnregisteredDomainsToAdministratorsOnly() {
+    libvirt.define("legacy", null);
+
+    assertThat(status().domains()).containsExactly(new Domain(libvirt.uri() + "#legacy"));
+    assertThat(
+            bed.call(OpsBed.token(Role.VIEWER), ProtectionOperations.STATUS, new SystemRequest())
+                .domains())
+        .isEmpty();
+  }
+}
