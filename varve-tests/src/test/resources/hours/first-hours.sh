@@ -45,7 +45,7 @@ for disk in web-001 web-007 web-020; do same system.raw $disk; done
 # short name goes on to mean the disk that was copied.
 varve schedule set main/web-007 --keep 6h,7d
 varve pool create usb "$1/usb/varve"
-varve disk send main/web-007 usb --follow
+varve replica send main/web-007 usb --follow
 start=$(date +%s)
 for ((hour = 1; hour <= 168; hour += $2)); do
   varve disk write web-007 40M --pattern $((hour % 256)) --length 64K >/dev/null

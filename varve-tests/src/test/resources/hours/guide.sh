@@ -134,7 +134,7 @@ key=$(cut -d ' ' -f 2 ~/.ssh/id_ed25519.pub)
 sed -n "/^restrict,/s#AAAA\.\.\.#$key#p" /given/guide/replication.md >/srv/nas/.ssh/authorized_keys
 cp /srv/nas/.ssh/id_ed25519.pub ~/.ssh/authorized_keys
 page replication
-varve disk send main backup@nas:vault
+varve replica send main backup@nas:vault
 same "$(as_nas varve disk path app-020)" app-020
 as_nas varve doctor
 
@@ -154,11 +154,11 @@ page move
 mkdir /mnt/usb
 mount -t tmpfs -o size=160M usb /mnt/usb
 varve pool create usb /mnt/usb/varve
-varve copy forget vm:shop backup@nas:vault
-varve copy forget main backup@nas:vault
+varve replica forget vm:shop backup@nas:vault
+varve replica forget main backup@nas:vault
 varve schedule set main --keep none
 varve schedule set main/app-007 --keep 6h,7d
-varve disk send main/app-007 usb --follow
+varve replica send main/app-007 usb --follow
 start=$(date +%s)
 for ((hour = 42; hour <= 168; hour += 42)); do
   varve disk write app-007 40M --pattern $((hour % 256)) --length 64K >/dev/null

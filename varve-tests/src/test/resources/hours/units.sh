@@ -55,7 +55,7 @@ setpriv --reuid=nobody --regid=nogroup --clear-groups qemu-system-x86_64 -accel 
   -display none -daemonize -pidfile /run/vm/pid -qmp unix:/run/vm/qmp,server=on,wait=off \
   -drive "file=$(varve disk path shop),format=qcow2,if=virtio"
 varve vm add shop --qmp /run/vm/qmp
-varve disk send main/shop nas:main --follow --no-snapshot
+varve replica send main/shop nas:main --follow --no-snapshot
 # This merge runs only if upkeep can see that the VM is the layer's only reader.
 varve snapshot delete shop@old --background --yes
 has merge "$(varve job list -H)"

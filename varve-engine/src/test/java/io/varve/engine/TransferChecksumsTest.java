@@ -131,6 +131,6 @@ class TransferChecksumsTest {
     here.write("d", 8192, 2, 4096);
     assertFails(ProblemCode.CORRUPT_IMAGE, () -> link.send("d"));
     here.varve.snapshots().revert(at("d@one"), null);
-    assertThat(link.send("d").problem()).contains("varve copy verify");
+    assertThat(link.send("d").problem()).contains("varve replica verify");
   }
 }

@@ -48,8 +48,8 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  varve copy send shop usb",
-      "  varve copy list",
+      "  varve replica send shop usb",
+      "  varve replica list",
     })
 final class CopyGroup {
   private static final String SOURCE =
@@ -93,9 +93,9 @@ final class CopyGroup {
       },
       footerHeading = "%nExamples:%n",
       footer = {
-        "  varve disk send shop usb",
-        "  varve disk send main backup@nas:main --follow",
-        "  varve disk send shop ssh://nas:2222/main/shop-copy",
+        "  varve replica send shop usb",
+        "  varve replica send main backup@nas:main --follow",
+        "  varve replica send shop ssh://nas:2222/main/shop-copy",
       })
   static final class Send extends Sending {
     @Parameters(index = "0", paramLabel = "SOURCE", description = SOURCE)
@@ -171,7 +171,7 @@ final class CopyGroup {
   @Command(
       name = "receive",
       description = {
-        "Receives replicas from 'disk send', which starts it through ssh.",
+        "Receives replicas from 'replica send', which starts it through ssh.",
         "It adds disks and snapshots to one pool. It never deletes or overwrites a",
         "snapshot, and changes no disk that is not a replica. To restrict a key to this,",
         "put before it in authorized_keys:",
@@ -198,7 +198,7 @@ final class CopyGroup {
       if (session.terminal().tty().in()) {
         throw new UsageException(
             "standard input is a terminal, not a sender",
-            "run this on the sending host: varve disk send DISK HOST:" + pool);
+            "run this on the sending host: varve replica send DISK HOST:" + pool);
       }
       Destination place = Destination.parse(pool);
       new CommandMembership(session.home())
@@ -275,10 +275,10 @@ final class CopyGroup {
         "LAST SENT is the newest snapshot that both sides have; it is held until the next one",
         "is sent. BEHIND counts the snapshots that the replica lacks, and is 0 only if the",
         "replica is on the disk's current snapshot. AUTOMATIC is yes if 'varve upkeep' updates",
-        "the replica (disk send --follow).",
+        "the replica (replica send --follow).",
       },
       footerHeading = "%nExample:%n",
-      footer = "  varve copy list")
+      footer = "  varve replica list")
   static final class ListAll extends Action {
     @Override
     void run(Session session) {
@@ -286,7 +286,7 @@ final class CopyGroup {
       Table table =
           new Table(
               Column.left("DISK"),
-              Column.left("COPY"),
+              Column.left("REPLICA"),
               Column.left("LAST SENT"),
               Column.left("SINCE"),
               Column.right("BEHIND"),
@@ -318,7 +318,7 @@ final class CopyGroup {
         session.note(
             "! replicas of pool %s are not listed: %s".formatted(pool.pool(), pool.reason()));
       }
-      session.answer(list, table, "no replicas yet: varve disk send DISK HOST:POOL");
+      session.answer(list, table, "no replicas yet: varve replica send DISK HOST:POOL");
       if (!session.script()) {
         session.also(problems);
       } else {
@@ -336,7 +336,7 @@ final class CopyGroup {
         "Releases the snapshots that are held for it. The replicas stay.",
       },
       footerHeading = "%nExample:%n",
-      footer = "  varve copy forget main nas:main")
+      footer = "  varve replica forget main nas:main")
   static final class Forget extends Action {
     @Parameters(index = "0", paramLabel = "SOURCE", description = SOURCE)
     String what = "";

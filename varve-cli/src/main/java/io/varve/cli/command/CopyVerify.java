@@ -13,7 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve copy verify`: compares both sides of a replication.
+/// `varve replica verify`: compares both sides of a replication.
 @Command(
     name = "verify",
     description = {
@@ -25,9 +25,9 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  varve copy send shop usb",
-      "  varve copy verify main/shop",
-      "  varve copy verify main/shop usb --all"
+      "  varve replica send shop usb",
+      "  varve replica verify main/shop",
+      "  varve replica verify main/shop usb --all"
     })
 final class CopyVerify extends Action {
   @Parameters(index = "0", paramLabel = "SOURCE", description = "a disk, pool or VM")

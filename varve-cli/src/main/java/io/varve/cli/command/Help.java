@@ -21,8 +21,9 @@ final class Help {
   private static final int NAME_COLUMN = 22;
   private static final int WIDTH = 80;
 
-  /// Top-level commands that work and have help, but are not listed.
-  private static final List<String> EARLIER_SPELLINGS = List.of("copy");
+  /// Commands that work and have help, but are not listed.
+  private static final List<String> EARLIER_SPELLINGS =
+      List.of("varve copy", "varve disk send", "varve disk receive");
 
   private record Task(String heading, List<String> commands) {}
 
@@ -128,10 +129,10 @@ final class Help {
 
   private static String commands(CommandLine.Help help) {
     Map<String, CommandLine> rest = distinct(help.commandSpec());
+    rest.values().removeIf(sub -> EARLIER_SPELLINGS.contains(sub.getCommandSpec().qualifiedName()));
     if (help.commandSpec().parent() != null) {
       return section("Commands", rest.values());
     }
-    EARLIER_SPELLINGS.forEach(rest::remove);
     StringBuilder text = new StringBuilder();
     for (Task task : TASKS) {
       List<CommandLine> commands =

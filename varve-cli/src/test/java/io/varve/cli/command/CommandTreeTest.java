@@ -178,7 +178,7 @@ class CommandTreeTest {
   void helpIsGroupedByTaskAndOmitsEarlierSpellings() {
     assertThat(run("--help")).isZero();
     assertThat(out())
-        .containsSubsequence("\nVMs:\n  vm ", "\nProtection:\n", "\n  replica ", "\nOther:\n")
+        .containsSubsequence("\nVMs:\n  status ", "\nProtection:\n", "\n  replica ", "\nOther:\n")
         .doesNotContain("\n  copy");
     assertThat(run("replica", "list", "--help")).isZero();
     assertThat(run("copy", "list", "--help")).isZero();

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param following upkeep updates it on every run
 /// @param omitted names of the snapshots outside the disk's current branch that the replica lacks
 /// @param followedElsewhere another home follows it and this one does not, as after a pool has
-///   moved. `varve disk send DISK TO --follow` connects it here
+///   moved. `varve replica send DISK TO --follow` connects it here
 public record CopyView(
     String disk,
     String to,

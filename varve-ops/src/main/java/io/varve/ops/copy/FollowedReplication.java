@@ -72,7 +72,7 @@ public final class FollowedReplication {
 
   private static UpkeepEvent lapse(CopyView copy) {
     String cure =
-        "Resume it with 'varve disk send %s %s --follow', or end it with 'varve copy forget %1$s %2$s'."
+        "Resume it with 'varve replica send %s %s --follow', or end it with 'varve replica forget %1$s %2$s'."
             .formatted(copy.disk(), ShellWord.of(copy.to()));
     return failure(copy.disk(), copy.to(), ReplicationLapse.PROBLEM, cure);
   }
@@ -116,10 +116,10 @@ public final class FollowedReplication {
   private static String cure(Copies.Followed followed) {
     String what = ShellWord.of(followed.what());
     String to = ShellWord.of(followed.to());
-    String forget = "stop replicating it: varve copy forget %s %s".formatted(what, to);
+    String forget = "stop replicating it: varve replica forget %s %s".formatted(what, to);
     return followed.pools().isEmpty()
         ? "If it no longer exists, " + forget
-        : "If all of its disks may go there, run as an administrator: varve disk send %s %s --follow"
+        : "If all of its disks may go there, run as an administrator: varve replica send %s %s --follow"
                 .formatted(what, to)
             + ". Otherwise "
             + forget;

@@ -76,7 +76,7 @@ final class StreamApply {
         request.file() != null
             ? Files.newInputStream(Path.of(request.file()))
             : context.input(
-                "copy the stream to the server and give its path, or use varve disk send")) {
+                "copy the stream to the server and give its path, or use varve replica send")) {
       InputStream buffered = new BufferedInputStream(in, BUFFER);
       queued =
           OwnJobs.of(varve).collect(() -> varve.diffs().apply(target.address(), buffered, spec));

@@ -75,7 +75,7 @@ class CopyHandlersTest {
           .extracting(Replica::follows, Replica::followedElsewhere)
           .containsExactly(tuple(false, true));
       assertThat(other.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).events())
-          .anyMatch(event -> event.text().endsWith("varve disk send main/shop usb --follow"));
+          .anyMatch(event -> event.text().endsWith("varve replica send main/shop usb --follow"));
     }
   }
 

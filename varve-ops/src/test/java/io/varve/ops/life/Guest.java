@@ -168,7 +168,7 @@ final class Guest {
     pool = target;
   }
 
-  /// `varve disk send vm:NAME nas:vault --follow`
+  /// `varve replica send vm:NAME nas:vault --follow`
   Transfers send(boolean takeOver) {
     return host.call(
         CopyOperations.SEND,

@@ -66,7 +66,7 @@ class ExamplesIT {
               "varve schedule",
               "disk create main/db 1G; disk create main/scratch 1G; schedule set main/db --keep"
                   + " 24h"),
-          Map.entry("varve disk send", "pool create usb /srv/usb"),
+          Map.entry("varve replica send", "pool create usb /srv/usb"),
           Map.entry("varve token revoke", "token create ci --role viewer"),
           Map.entry("varve attach", "serve"),
           Map.entry("varve detach", "serve; attach shop"),

@@ -158,7 +158,7 @@ class ReplicationCliTest {
     ok("disk send main/shop usb/second");
     String delete = "disk delete main/shop --with-snapshots --yes";
     String advice = varve.run(delete.split(" ")).err();
-    assertThat(advice).contains("varve copy forget main/shop usb");
+    assertThat(advice).contains("varve replica forget main/shop usb");
     follow(advice);
     ok(delete);
     ok("upkeep");

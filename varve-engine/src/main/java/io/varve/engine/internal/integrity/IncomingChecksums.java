@@ -109,7 +109,7 @@ public final class IncomingChecksums {
             new DamagedException(
                 ProblemCode.CORRUPT_IMAGE,
                 reason + ", because the two copies of its base differ",
-                "Run 'varve copy verify' for the disk on the VM host; it prints the repair"
+                "Run 'varve replica verify' for the disk on the VM host; it prints the repair"
                     + " command."));
   }
 

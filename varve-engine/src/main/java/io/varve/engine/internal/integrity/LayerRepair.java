@@ -85,7 +85,8 @@ public final class LayerRepair {
       throw new DamagedException(
           ProblemCode.CORRUPT_IMAGE,
           "without its checksums, good data cannot be told from bad",
-          "Compare the snapshots with a replica (varve copy verify), then compute new ones: varve"
+          "Compare the snapshots with a replica (varve replica verify), then compute new ones:"
+              + " varve"
               + " scrub %s --accept.".formatted(site.row().name()),
           e);
     }

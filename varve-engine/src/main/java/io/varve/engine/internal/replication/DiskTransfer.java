@@ -398,7 +398,7 @@ final class DiskTransfer {
       warnings.add(problem);
     } else if (result.damaged()) {
       problem =
-          "%s is damaged on the receiver; this prints the repair command: varve copy verify %s"
+          "%s is damaged on the receiver; this prints the repair command: varve replica verify %s"
               .formatted(result.snapshot(), disk.address());
       warnings.add(problem);
     } else if (sent.isEmpty() && before != null && !before.equals(newest.id())) {

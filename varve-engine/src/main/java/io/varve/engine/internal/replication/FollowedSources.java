@@ -156,7 +156,7 @@ final class FollowedSources {
                     file.toString(),
                     "an unknown destination",
                     List.of(),
-                    "this file is damaged; delete it, and run: varve disk send SOURCE DEST"
+                    "this file is damaged; delete it, and run: varve replica send SOURCE DEST"
                         + " --follow"));
     for (FollowFiles.Follow follow : files.all(damaged)) {
       all.add(view(follow));

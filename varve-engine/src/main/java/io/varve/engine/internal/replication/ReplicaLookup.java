@@ -139,7 +139,7 @@ final class ReplicaLookup {
             refusal.reason()
                 + "; the receiver runs an older Varve that cannot tell which of the two is newer",
             "If that disk was restored from this replica, and this host has the current state,"
-                + " repeat 'varve disk send' with --take-over. "
+                + " repeat 'varve replica send' with --take-over. "
                 + refusal.cure(),
             refusal);
       }

@@ -45,7 +45,7 @@ record SourceGeneration(
                     ? "this host's snapshots are only a side branch of the replica"
                     : "the replica does not follow this host, and its side branch failed: "
                         + failure.reason()),
-        "To bring it back: varve vm restore %s --pool %s --failback%s. To leave it there: varve copy forget %s. To make this host's state current instead: varve disk send %s --take-over."
+        "To bring it back: varve vm restore %s --pool %s --failback%s. To leave it there: varve replica forget %s. To make this host's state current instead: varve replica send %s --take-over."
             .formatted(
                 ShellWord.of(pool + "/" + (view == null ? replica : view.name())),
                 first.site().row().name(),

@@ -163,7 +163,8 @@ final class Succession {
         ProblemCode.DISK_EXISTS,
         "replica '%s' follows a disk that was restored on %s"
             .formatted(replica.disk().name(), SuccessionRow.describe(now.generation(), now.host())),
-        "Stop replicating this disk with 'varve copy forget', or upgrade this host to fail back.");
+        "Stop replicating this disk with 'varve replica forget', or upgrade this host to fail"
+            + " back.");
   }
 
   private static String host(Words line, int at) {

@@ -78,7 +78,10 @@ public final class Holds {
                 commands.add(
                     HiddenPools.hides(context, replica.destination())
                         ? "ask an administrator"
-                        : "varve copy forget " + disk + " " + ShellWord.of(replica.destination())));
+                        : "varve replica forget "
+                            + disk
+                            + " "
+                            + ShellWord.of(replica.destination())));
       }
     }
     return commands;

@@ -118,7 +118,7 @@ public final class UpkeepFileMigration implements MigrationStep {
         .config()
         .progress()
         .warning(
-            "%s was not fully converted, because %s; it is kept in %s. Check 'varve schedule list' and 'varve copy list'"
+            "%s was not fully converted, because %s; it is kept in %s. Check 'varve schedule list' and 'varve replica list'"
                 .formatted(file, problem, kept));
   }
 
