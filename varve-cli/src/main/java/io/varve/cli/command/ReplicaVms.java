@@ -6,6 +6,7 @@ import io.varve.api.recovery.RestorableSnapshot;
 import io.varve.api.recovery.RestorableVm;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

@@ -11,6 +11,8 @@ import io.varve.api.system.PoolSummary;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import java.time.Duration;
 import java.util.ArrayList;
