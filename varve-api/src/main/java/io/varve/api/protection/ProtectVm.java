@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.protection;
 
+import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Protects a VM. Settings that are left out stay as they are.")
 public record ProtectVm(
-    @Doc("A registered VM, or a libvirt domain as `NAME` or `URI#NAME`.") String vm,
+    @AdminOnly @Doc("A registered VM, or a libvirt domain as `NAME` or `URI#NAME`.") String vm,
     @Doc("The retention, such as `7d` or `24h,7d,4w`; required the first time.")
         @Nullable String keep,
     @Doc("All destinations of its replicas, each `POOL` or `HOST:POOL`; `none` ends replication.")
