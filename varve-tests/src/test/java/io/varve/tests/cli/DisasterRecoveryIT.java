@@ -90,7 +90,7 @@ class DisasterRecoveryIT implements GuideIT.Host {
     String command =
         printed
             .replace(" /srv/", " " + root + "/srv/")
-            .replace("vm adopt shop", "vm adopt " + uri + "#shop")
+            .replace("vm protect shop", "vm protect " + uri + "#shop")
             .replaceFirst("^varve vm (verify|restore) .*", "$0 --libvirt " + uri);
     ToolRun run =
         ToolRun.of(

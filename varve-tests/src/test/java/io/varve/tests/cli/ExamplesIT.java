@@ -66,7 +66,9 @@ class ExamplesIT {
               "varve schedule",
               "disk create main/db 1G; disk create main/scratch 1G; schedule set main/db --keep"
                   + " 24h"),
-          Map.entry("varve replica send", "pool create usb /srv/usb"),
+          Map.entry("varve vm protect", "vm"),
+          Map.entry("varve replica", "pool create usb /srv/usb"),
+          Map.entry("varve disk send", "pool create usb /srv/usb"),
           Map.entry("varve token revoke", "token create ci --role viewer"),
           Map.entry("varve attach", "serve"),
           Map.entry("varve detach", "serve; attach shop"),
@@ -92,7 +94,7 @@ class ExamplesIT {
         if (examples.isEmpty()) {
           wrong.add(name + " has no example");
         }
-        String group = name.replaceFirst("^(varve (job|schedule|copy)) .*", "$1");
+        String group = name.replaceFirst("^(varve (job|schedule|copy|replica)) .*", "$1");
         String before = BEFORE.getOrDefault(group, "");
         for (int i = 0; i < examples.size(); i++) {
           // Alone, or after those above it.

@@ -109,7 +109,10 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replace(root + "/" + VM_HOST, "/var/lib/varve")
             .replace(root.toString(), "")
             .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
-            // Depends on the machine that runs the test.
+            // These depend on the machine that runs the test.
+            .replaceAll("(?m)^.* has no systemd timer.*\n", "")
+            .replaceAll("--sender [\\w-]+", "--sender " + VM_HOST)
+            .replaceAll("(?m)^note: .* is nearly full.*\n  cure: .*\n", "")
             .replaceAll("(?m)^.* is nearly full.*\n", ""));
   }
 
@@ -120,7 +123,8 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .matcher(printed)
             .replaceAll(root + "/$1/")
             .replaceAll("--libvirt (\\w+)", "--libvirt '" + libvirt.uri() + "#$1'")
-            .replaceAll("vm adopt (\\w+)", "vm adopt '" + libvirt.uri() + "#$1'")
+            .replaceAll("vm (adopt|protect) (\\w+)", "vm $1 '" + libvirt.uri() + "#$2'")
+            .replaceFirst("^varve vm restore .*", "$0 --libvirt '" + libvirt.uri() + "'")
             .replace("--group libvirt-qemu", "--group " + group)
             .replace("-m 2G -accel kvm", "-m 128M -accel tcg");
     return DISK_PATH

@@ -62,6 +62,11 @@ class GuideIT {
     assertWork("t", List.of(Checkout.root().resolve("docs/tour.md")));
   }
 
+  @Test
+  void protectionWorksAsShown() throws IOException {
+    assertWork("p", List.of(Checkout.root().resolve("docs/guide/protect.md")));
+  }
+
   /// Each page continues where the one before it ended, in the order of the table of contents.
   @Test
   void guideWorksAsShown() throws IOException {
@@ -76,8 +81,9 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // DisasterRecoveryIT and FailbackIT have hosts of their own, and a cluster needs several.
-    Pattern elsewhere = Pattern.compile("/(disaster-recovery|failback|cluster[\\w-]*)\\.md$");
+    // The first three have hosts of their own, and a cluster needs several.
+    Pattern elsewhere =
+        Pattern.compile("/(protect|disaster-recovery|failback|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

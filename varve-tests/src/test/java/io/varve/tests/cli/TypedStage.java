@@ -24,8 +24,9 @@ final class TypedStage implements AutoCloseable {
   /// What a VM or a host of its own, or much time, would take: tests of those verbs do that.
   private static final Pattern ELSEWHERE =
       Pattern.compile(
-          "varve (demo|console|copy serve|pool (un)?share|cluster (?!status)|host|vm"
-              + " (add|verify|restore|adopt|migrate|release|resume|serve)|\\w+ (receive|send"
+          "varve (demo|console|(copy|replica) serve|pool (un)?share|cluster (?!status)|host|vm"
+              + " (add|verify|restore|adopt|migrate|release|resume|serve|start|stop)|\\w+"
+              + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|--undefine)).*");
 
   /// They leave the stage as it was.
