@@ -63,7 +63,7 @@ final class CopyGroup {
       description = {
         "Replicates all disks of a VM to another pool or host.",
         "They are sent from one atomic snapshot, with the VM's definition, UEFI variables and TPM"
-            + " state. Later runs send only the changes. 'varve vm protect --to' does this on a"
+            + " state. Later runs send only the changes. 'varve vm protect' does this on a"
             + " schedule.",
       },
       footerHeading = "%nExample:%n",

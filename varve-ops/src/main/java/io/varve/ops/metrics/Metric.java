@@ -19,8 +19,7 @@ enum Metric {
   DISK_SNAPSHOTS("Snapshots of the disk."),
   DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS("When the disk's newest snapshot was taken."),
   DISK_MIGRATING("1 while the disk is migrating; absent otherwise."),
-  PROTECTION_LAPSED(
-      "1 for each urgent finding of varve status about upkeep's work; absent otherwise."),
+  PROTECTION_LAPSED("1 for each schedule, timer, replica, scrub or boot test that is not working."),
   SCHEDULE_FAILED("1 if the schedule cannot take snapshots, or is more than 30 minutes overdue."),
   SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS("When the schedule last succeeded."),
   SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS("When the schedule is due; in the past if it is overdue."),

@@ -97,7 +97,7 @@ public final class LapsedPromises {
                 Fixes.manual(
                     packaged
                         ? "Start it: systemctl enable --now " + timer.unit()
-                        : "Run varve upkeep every 15 minutes, from a timer or from cron."),
+                        : "Run 'varve upkeep' every 15 minutes, from a timer or from cron."),
                 packaged));
       }
     }

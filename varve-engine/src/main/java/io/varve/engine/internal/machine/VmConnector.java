@@ -62,6 +62,11 @@ public final class VmConnector {
         + VmLinks.of(address).beside(address.substring(colon + 1), name);
   }
 
+  /// Every VM of the hypervisor that an address refers to.
+  public static List<VmIdentity> identities(String address) throws VmException {
+    return VmLinks.identities(address);
+  }
+
   /// Deletes what the program of a VM keeps of it.
   public static void deleteDefinition(String address) throws IOException {
     try (RunningVm vm = VmLinks.connect(address)) {

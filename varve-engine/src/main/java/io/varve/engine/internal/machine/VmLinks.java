@@ -56,7 +56,7 @@ public final class VmLinks {
   }
 
   /// See [VmLink#identities].
-  public static List<VmIdentity> identities(String address) throws VmException {
+  static List<VmIdentity> identities(String address) throws VmException {
     return of(address).identities(address.substring(address.indexOf(':') + 1));
   }
 

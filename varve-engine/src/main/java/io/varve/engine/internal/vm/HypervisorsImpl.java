@@ -8,7 +8,6 @@ import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmLinks;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -56,7 +55,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       // Two addresses may lead to one hypervisor.
       Map<String, String> found = new HashMap<>();
       for (String hypervisor : hypervisors) {
-        for (VmIdentity vm : VmLinks.identities(hypervisor)) {
+        for (VmIdentity vm : VmConnector.identities(hypervisor)) {
           String address = VmConnector.addressBeside(hypervisor, vm.name());
           if (!registered.contains(vm.id()) && !registered.contains(address)) {
             found.putIfAbsent(vm.id(), address);
