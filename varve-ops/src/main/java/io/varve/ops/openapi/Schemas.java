@@ -132,7 +132,11 @@ final class Schemas {
         if (!nullable) {
           schema.withArrayProperty("required").addAll(inner.withArrayProperty("required"));
         }
-      } else if (isPublished(field)) {
+      } else if (field.getName().equals("java")) {
+        // As a property, it would hide the package of that name in a generated Java client.
+        schema.withObjectProperty("patternProperties").set("^java$", of(field));
+        schema.put("additionalProperties", true);
+      } else if (!field.getAccessor().isAnnotationPresent(JsonIgnore.class)) {
         boolean omitted = mayBeOmitted(field, nullable);
         properties.set(
             RecordFields.name(field), nullable && !omitted ? orNull(of(field)) : of(field));
@@ -141,13 +145,6 @@ final class Schemas {
         }
       }
     }
-  }
-
-  /// A property named `java` is sent but not published: it would hide the package of that name in a
-  /// generated Java client.
-  private static boolean isPublished(RecordComponent field) {
-    return !field.getAccessor().isAnnotationPresent(JsonIgnore.class)
-        && !field.getName().equals("java");
   }
 
   private static boolean mayBeOmitted(RecordComponent field, boolean nullable) {

@@ -28,7 +28,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
-          adoptVm releaseVm serveVm setDisk
+          adoptVm releaseVm serveVm setDisk protectVm unprotectVm listDomains
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           relayRequest
@@ -50,7 +50,7 @@ class RolesTest extends ApiTest {
           """
           moveDisk moveVm
           abortMigration finishMigration migrateVm prepareMigration
-          verifyVm
+          verifyVm startVm stopVm
           attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm

@@ -74,6 +74,10 @@ final class OperationFacts {
       schema.get("anyOf").forEach(choice -> describe(place, choice));
     } else if (schema.has("properties")) {
       schema.get("properties").forEachEntry((name, field) -> describe(place + "." + name, field));
+      schema
+          .path("patternProperties")
+          .forEachEntry(
+              (name, field) -> describe(place + "." + name.replaceAll("[$^]", ""), field));
     } else if (schema.has("items")) {
       describe(place + "[]", schema.get("items"));
     } else if (schema.has("additionalProperties")) {
