@@ -53,6 +53,7 @@ class OpenApiDocumentTest {
           OpenApiDocument.of(bed.dispatcher().operations()).at("/components/schemas");
 
       assertThat(schemas.at("/Hold/properties/holder/type")).hasToString("[\"string\",\"null\"]");
+      assertThat(schemas.findValues("java")).as("it breaks generated Java clients").isEmpty();
       assertThat(schemas.at("/Hold/required").toString()).contains("holder");
       assertThat(schemas.at("/Problem/properties/cure/type").asString()).isEqualTo("string");
       assertThat(schemas.at("/Problem/required").toString())
