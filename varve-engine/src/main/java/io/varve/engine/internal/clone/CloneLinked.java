@@ -130,14 +130,14 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
       return;
     }
     List<UUID> used = filter(batch, layer -> LayerUse.of(site, layer));
-    List<UUID> there = filter(batch, layer -> LayerFiles.isLayer(steps.file(layer), layer));
+    List<UUID> existing = filter(batch, layer -> LayerFiles.isLayer(steps.file(layer), layer));
     // Skip layers that have been frozen since. A rescan finds the current state of those disks.
     List<UUID> active = filter(batch, layer -> LayerUse.isActive(site, layer));
     // A used clone proves that the operation completed, and that the metadata is an older copy.
-    boolean made = steps.crashed() && there.equals(batch.layers) || !used.isEmpty();
+    boolean completed = steps.crashed() && existing.equals(batch.layers) || !used.isEmpty();
     steps
         .onRollback(null, () -> remove(steps.fence(), batch.layers))
-        .commitPoint(() -> made && !active.isEmpty())
+        .commitPoint(() -> completed && !active.isEmpty())
         .unlessTaken()
         .commit(tx -> commit(tx, site, batch.only(active)))
         .step(null, () -> remove(steps.fence(), batch.layers));

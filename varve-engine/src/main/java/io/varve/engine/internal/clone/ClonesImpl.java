@@ -62,7 +62,7 @@ public final class ClonesImpl implements Clones {
   private final PromoteClone promote;
   private final FlattenJob flatten;
   private final CopySource copies;
-  private final DiskSnapshots taking;
+  private final DiskSnapshots diskSnapshots;
   private final DiskMoments moments;
 
   public ClonesImpl(
@@ -77,7 +77,7 @@ public final class ClonesImpl implements Clones {
       PromoteClone promote,
       FlattenJob flatten,
       DiskMoments moments,
-      DiskSnapshots taking) {
+      DiskSnapshots diskSnapshots) {
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
@@ -89,7 +89,7 @@ public final class ClonesImpl implements Clones {
     this.promote = promote;
     this.flatten = flatten;
     this.copies = new CopySource(context);
-    this.taking = taking;
+    this.diskSnapshots = diskSnapshots;
     this.moments = moments;
   }
 
@@ -123,7 +123,7 @@ public final class ClonesImpl implements Clones {
     FreeSpaceGuard.requireForLayer(context, found.site());
     boolean taken = source.snapshot() == null;
     String snapshot =
-        taken ? taking.takeForClone(found, names.getFirst()) : requireStorage(found, source);
+        taken ? diskSnapshots.takeForClone(found, names.getFirst()) : requireStorage(found, source);
     SnapshotRow row = resolver.storageSnapshot(found.disk(), source.diskOnly().at(snapshot));
     LayerRow base = context.read(tx -> Layers.require(tx, row.layer()));
     if (!taken) {

@@ -84,7 +84,7 @@ public final class DeletePrecondition {
     } catch (WrongFormatException _) {
       return false;
     } catch (NoSuchFileException | ImageException _) {
-      // Nobody reads a layer whose header is damaged. A device may be another volume.
+      // A layer with a damaged header has no readers. A block device may now be another volume.
       return Files.notExists(file) || Files.isRegularFile(file);
     }
   }

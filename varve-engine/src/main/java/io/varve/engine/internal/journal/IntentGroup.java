@@ -12,7 +12,8 @@ import java.util.List;
 
 /// The intents of one operation on several disks, which share a `group` argument. The decision to
 /// complete or roll back is recorded in all of them before the first disk is recovered. That disk
-/// may be used, merged or deleted before the others, and its files are no evidence then.
+/// may be used, merged or deleted before the others are recovered, so its files no longer show what
+/// happened.
 public final class IntentGroup {
   private static final String FORWARD = "switched";
 
@@ -28,7 +29,7 @@ public final class IntentGroup {
     boolean forward(List<Left> all) throws IOException;
   }
 
-  /// Adds what is recorded for a disk along with the decision.
+  /// Adds the arguments that are recorded for a disk along with the decision.
   @FunctionalInterface
   public interface Note {
     Args add(Left of) throws IOException;
@@ -58,8 +59,8 @@ public final class IntentGroup {
     return goesForward(decider, Left::args);
   }
 
-  /// Returns true if the operation is to be completed. The first disk that is recovered decides for
-  /// all.
+  /// Returns true if the operation must be completed, and false if it must be rolled back. The
+  /// first disk that is recovered decides for all.
   public boolean goesForward(Look decider, Note annotator) throws IOException {
     // Read again: two intents of one family are both loaded before the first is recovered.
     List<Left> left = left();

@@ -31,11 +31,11 @@ import org.jspecify.annotations.Nullable;
 public final class Journal {
   private final Context context;
   private final Map<String, JournaledOperation> operations = new HashMap<>();
-  private final LocalIntents own;
+  private final LocalIntents localIntents;
 
   public Journal(Context context) {
     this.context = context;
-    this.own = new LocalIntents(context.config().home());
+    this.localIntents = new LocalIntents(context.config().home());
   }
 
   public void register(JournaledOperation operation) {
@@ -50,10 +50,10 @@ public final class Journal {
   private void recordLocally(Part part, JournaledOperation operation, IntentRow row)
       throws IOException {
     if (part.site().virtual() && operation.reachesOut()) {
-      own.note(row.id(), row.args());
+      localIntents.note(row.id(), row.args());
     } else if (part.site().virtual() && part.args().textOrNull("vm") != null) {
       // No flush is needed: a VM does not survive a crash of its host.
-      own.mark(row.id());
+      localIntents.mark(row.id());
     }
   }
 
@@ -61,14 +61,14 @@ public final class Journal {
     return Args.decode(row.args()).textOrNull("vm");
   }
 
-  /// Takes the arguments that refer to files or VMs outside the pool from the home; see
-  /// [LocalIntents].
+  /// Reads the arguments that refer to files or VMs outside the pool from the home, because the
+  /// pool is not trusted with them; see [LocalIntents].
   private Intent trusted(PoolSite site, JournaledOperation operation, IntentRow row)
       throws IOException {
     if (!site.virtual()) {
       return Intent.of(row);
     }
-    String recorded = own.args(row.id());
+    String recorded = localIntents.args(row.id());
     if (operation.reachesOut()) {
       if (recorded == null) {
         throw new BusyException(
@@ -110,7 +110,7 @@ public final class Journal {
     try {
       T result = work.run(rows.stream().map(Intent::of).toList());
       for (IntentRow row : rows) {
-        own.forget(row.id());
+        localIntents.forget(row.id());
       }
       return result;
     } catch (IOException | RuntimeException e) {
@@ -148,9 +148,9 @@ public final class Journal {
   private void recoverAfter(
       Exception failure, JournaledOperation operation, PoolSite site, IntentRow row) {
     try {
-      IntentRow left = left(row);
-      if (left != null) {
-        operation.recover(site, Intent.of(left), false);
+      IntentRow current = reread(row);
+      if (current != null) {
+        operation.recover(site, Intent.of(current), false);
       }
     } catch (IOException | RuntimeException e) {
       failure.addSuppressed(e);
@@ -163,7 +163,7 @@ public final class Journal {
   }
 
   /// Reads an entry again. Returns null if the recovery of another one has removed it.
-  private @Nullable IntentRow left(IntentRow row) {
+  private @Nullable IntentRow reread(IntentRow row) {
     return context.read(tx -> tx.intents(row.pool(), row.family())).stream()
         .filter(each -> each.id().equals(row.id()))
         .findFirst()
@@ -308,7 +308,7 @@ public final class Journal {
   /// Recovers one entry, if it still exists. The caller holds the lock of its family or of the
   /// pool.
   public void recover(PoolSite site, IntentRow entry) throws IOException {
-    IntentRow row = left(entry);
+    IntentRow row = reread(entry);
     if (row == null) {
       return;
     }
@@ -339,7 +339,7 @@ public final class Journal {
           "Rebuild the metadata: varve pool rescan " + site.row().name() + ".",
           e);
     }
-    own.forget(row.id());
+    localIntents.forget(row.id());
   }
 
   public boolean hasIntents(PoolSite site, UUID family) {

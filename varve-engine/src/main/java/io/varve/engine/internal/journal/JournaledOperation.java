@@ -10,7 +10,7 @@ public interface JournaledOperation {
   /// The name that the journal stores.
   String name();
 
-  /// True if it creates a new family. Nobody else locks that family, so the next operation that
+  /// True if it creates a new family. No other operation locks that family, so the next one that
   /// creates something in the pool recovers it.
   default boolean makesFamily() {
     return false;

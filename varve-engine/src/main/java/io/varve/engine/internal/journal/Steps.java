@@ -69,7 +69,7 @@ public final class Steps {
   private final boolean crashed;
   private final DeletePrecondition precondition;
   private final List<Step> forward = new ArrayList<>();
-  private final List<Step> back = new ArrayList<>();
+  private final List<Step> rollback = new ArrayList<>();
   private final List<Closeable> open = new ArrayList<>();
   private int decidedAt;
   private int lastAt;
@@ -78,7 +78,7 @@ public final class Steps {
   private Runnable failed = () -> {};
   private Condition decided = () -> true;
   private Condition used = () -> false;
-  private boolean mayClash;
+  private boolean mayConflict;
   private int inUse;
   private long freed;
 
@@ -189,7 +189,7 @@ public final class Steps {
 
   /// Makes recovery roll back if a name that the operation assigns has been taken meanwhile.
   public Steps unlessTaken() {
-    mayClash = true;
+    mayConflict = true;
     return this;
   }
 
@@ -207,7 +207,7 @@ public final class Steps {
 
   /// Adds a rollback action. They run in reverse order.
   public Steps onRollback(@Nullable String name, Work work) {
-    back.addFirst(new Step(name, work, false));
+    rollback.addFirst(new Step(name, work, false));
     return this;
   }
 
@@ -484,14 +484,14 @@ public final class Steps {
         runFrom(List.of(this), decidedAt);
         return;
       } catch (CatalogConflictException e) {
-        if (!mayClash) {
+        if (!mayConflict) {
           throw e;
         }
         close();
       }
     }
     if (!used.holds()) {
-      for (Step step : back) {
+      for (Step step : rollback) {
         take(step);
       }
     }

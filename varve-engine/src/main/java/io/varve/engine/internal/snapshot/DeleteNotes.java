@@ -33,24 +33,24 @@ final class DeleteNotes {
 
   /// For a layer whose file is deleted. An adopted layer may contain QEMU's internal snapshots,
   /// which a merge does not preserve.
-  static void ofGone(PoolSite site, LayerRow row, String shown, List<String> notes)
+  static void ofGone(PoolSite site, LayerRow row, String displayName, List<String> notes)
       throws IOException {
     int inside = row.role() == NodeRole.ACTIVE ? 0 : inside(site, row);
     if (inside > 0) {
       notes.add(
           "the file of %s also contains compute snapshots (%d), which are deleted with it"
-              .formatted(shown, inside));
+              .formatted(displayName, inside));
     }
   }
 
   /// For the top layer of a merge.
   static void ofReader(
-      Context context, PoolSite site, LayerRow row, String shown, List<String> notes)
+      Context context, PoolSite site, LayerRow row, String displayName, List<String> notes)
       throws IOException {
     if (inside(site, row) > 0) {
       notes.add(
           "nothing is merged or freed while the file of %s contains compute snapshots"
-              .formatted(shown));
+              .formatted(displayName));
     } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
       String note =
           new AttachmentRows(context).isWritten(site, row)
@@ -59,16 +59,16 @@ final class DeleteNotes {
                   + " client has not flushed"
               : "a program is writing to %s. A registered VM continues in a new layer, and the"
                   + " merge waits for any other program";
-      notes.add(note.formatted(shown));
+      notes.add(note.formatted(displayName));
     }
   }
 
   /// For the disks that read a merged layer while a hypervisor has them open.
   static void ofRunningDisks(
-      Context context, PoolSite site, Family family, List<MergeRange> runs, List<String> notes)
+      Context context, PoolSite site, Family family, List<MergeRange> ranges, List<String> notes)
       throws IOException {
     Set<UUID> above = new HashSet<>();
-    runs.forEach(run -> above.addAll(family.branch(run.top().id())));
+    ranges.forEach(range -> above.addAll(family.branch(range.top().id())));
     for (LayerRow row : family.layers()) {
       DiskRow disk = family.disk(row.disk());
       if (disk != null

@@ -61,19 +61,19 @@ public final class DeletePreviews {
     List<Step> steps = new ArrayList<>();
     List<String> notes = new ArrayList<>();
     for (LayerRow row : plan.removed()) {
-      steps.add(new Step(Action.REMOVE, List.of(shown(row)), null, null, 0, allocated(row)));
-      DeleteNotes.ofGone(site, row, shown(row), notes);
+      steps.add(new Step(Action.REMOVE, List.of(displayName(row)), null, null, 0, allocated(row)));
+      DeleteNotes.ofGone(site, row, displayName(row), notes);
     }
-    for (MergeRange run : plan.runs()) {
-      steps.add(merge(run));
-      DeleteNotes.ofReader(context, site, run.top(), shown(run.top()), notes);
-      for (LayerRow row : run.gone()) {
-        DeleteNotes.ofGone(site, row, shown(row), notes);
+    for (MergeRange range : plan.runs()) {
+      steps.add(merge(range));
+      DeleteNotes.ofReader(context, site, range.top(), displayName(range.top()), notes);
+      for (LayerRow row : range.gone()) {
+        DeleteNotes.ofGone(site, row, displayName(row), notes);
       }
     }
     DeleteNotes.ofRunningDisks(context, site, family, plan.runs(), notes);
     for (LayerRow row : plan.kept()) {
-      steps.add(new Step(Action.KEEP, List.of(shown(row)), null, null, 0, 0));
+      steps.add(new Step(Action.KEEP, List.of(displayName(row)), null, null, 0, 0));
     }
     return new DeletePreview(
         snapshots,
@@ -94,17 +94,17 @@ public final class DeletePreviews {
     }
   }
 
-  private Step merge(MergeRange run) throws IOException {
-    try (OpenRun open = OpenRun.look(site, run)) {
+  private Step merge(MergeRange range) throws IOException {
+    try (OpenRun open = OpenRun.look(site, range)) {
       MergeCost cost = open.merge().cost(0);
       Direction direction =
           open.keeper() == 0
               ? Direction.UP
-              : open.keeper() == run.gone().size() ? Direction.DOWN : Direction.BOTH;
+              : open.keeper() == range.gone().size() ? Direction.DOWN : Direction.BOTH;
       return new Step(
           Action.MERGE,
-          run.gone().stream().map(this::shown).toList(),
-          shown(run.top()),
+          range.gone().stream().map(this::displayName).toList(),
+          displayName(range.top()),
           direction,
           cost.movedBytes(),
           open.freed(cost));
@@ -112,7 +112,7 @@ public final class DeletePreviews {
   }
 
   /// The name of a layer in the output.
-  private String shown(LayerRow row) {
+  private String displayName(LayerRow row) {
     SnapshotRow name = family.name(row.id());
     DiskRow owner = family.disk(row.disk());
     if (name != null) {
@@ -151,7 +151,7 @@ public final class DeletePreviews {
     }
     return family.layers().stream()
         .filter(row -> readers.contains(row.id()))
-        .map(this::shown)
+        .map(this::displayName)
         .distinct()
         .toList();
   }

@@ -40,7 +40,7 @@ public final class DiskMoments {
   private final VmConnector connector;
   private final Reaper reaper;
   private final JobRunner jobRunner;
-  private final DiskSnapshots taking;
+  private final DiskSnapshots diskSnapshots;
 
   public DiskMoments(
       Context context,
@@ -49,14 +49,14 @@ public final class DiskMoments {
       VmConnector connector,
       Reaper reaper,
       JobRunner jobRunner,
-      DiskSnapshots taking) {
+      DiskSnapshots diskSnapshots) {
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
     this.connector = connector;
     this.reaper = reaper;
     this.jobRunner = jobRunner;
-    this.taking = taking;
+    this.diskSnapshots = diskSnapshots;
   }
 
   /// @param source a disk, or a snapshot, which is returned unchanged
@@ -68,7 +68,7 @@ public final class DiskMoments {
       return new Unchanged(source);
     }
     Resolver.Found disk = resolver.disk(source);
-    OtherHosts.Order order =
+    OtherHosts.Order request =
         new OtherHosts.Order(
             DiskAddress.parseDisk(disk.address()),
             null,
@@ -77,7 +77,7 @@ public final class DiskMoments {
             VmSnapshotSpec.PLAIN,
             Set.of());
     Optional<OtherHosts.Taken> atOwner =
-        SnapshotForwarding.atOwner(context, resolver, connector, order);
+        SnapshotForwarding.atOwner(context, resolver, connector, request);
     if (atOwner.isPresent()) {
       return reading(source, disk, atOwner.get().name());
     }
@@ -92,7 +92,7 @@ public final class DiskMoments {
   /// Returns the snapshot's name. The caller holds the family's lock.
   public String takeTemporary(Resolver.Found found) throws IOException {
     Policy.require(context, found.site(), Verb.STORAGE_SNAPSHOT);
-    return taking.takeToRead(found);
+    return diskSnapshots.takeToRead(found);
   }
 
   private DiskMoment reading(DiskAddress source, Resolver.Found found, String name)

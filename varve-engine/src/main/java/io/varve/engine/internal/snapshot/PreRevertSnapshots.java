@@ -21,8 +21,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// What disks were before a revert that keeps it under no name. Where the pool keeps deleted
-/// snapshots for a time, it can come back for that time too: as a snapshot that was deleted.
+/// Preserves the state of disks before a revert for which the caller gave no snapshot name. If the
+/// pool has a grace period for deleted snapshots, that state is kept as a deleted snapshot, and can
+/// be undeleted during the same period.
 public final class PreRevertSnapshots {
   private static final String NAME = "before-revert-";
 
@@ -36,8 +37,8 @@ public final class PreRevertSnapshots {
     this.names = new FreeNames(context);
   }
 
-  /// The name that the disks' present state is to have for a moment; null if nothing of it can come
-  /// back, or nothing was written since their last snapshots.
+  /// A temporary snapshot name for the disks' current state. Null if that state could not be
+  /// undeleted, or if nothing was written since the last snapshots.
   public @Nullable String name(List<Resolver.Found> disks) throws IOException {
     boolean kept = disks.stream().allMatch(disk -> disk.site().row().undeleteMillis() > 0);
     if (!kept || !anyChanged(disks)) {
@@ -51,7 +52,8 @@ public final class PreRevertSnapshots {
     }
   }
 
-  /// Only proven damage excuses a disk. Any other error may be transient, and refuses the revert.
+  /// A disk is skipped only if it is provably damaged. Any other error may be transient, and makes
+  /// the revert fail.
   private boolean anyChanged(List<Resolver.Found> disks) throws IOException {
     for (Resolver.Found disk : disks) {
       if (!hasReadableActiveLayer(disk)) {
@@ -101,7 +103,8 @@ public final class PreRevertSnapshots {
     return true;
   }
 
-  /// Deletes the snapshots that the revert has kept under that name, for the pools' time of grace.
+  /// Deletes the snapshots that the revert took under that name. They can be undeleted during each
+  /// pool's grace period.
   public void endUnder(@Nullable String name, List<Resolver.Found> disks) throws IOException {
     if (name == null) {
       return;

@@ -75,15 +75,15 @@ public final class ReplicaHolds {
 
   /// Null if no replica needs the snapshot, or if it is a compute snapshot, which has no hold.
   private static @Nullable String holder(List<ReplicationRow> records, SnapshotRow row) {
-    List<String> places =
+    List<String> destinations =
         records.stream()
             .filter(replica -> row.id().equals(replica.base()))
             .map(ReplicationRow::destination)
             .toList();
-    if (places.isEmpty() || row.kind() != SnapshotKind.STORAGE) {
+    if (destinations.isEmpty() || row.kind() != SnapshotKind.STORAGE) {
       return null;
     }
-    String holder = HOLDER + String.join(", ", places);
+    String holder = HOLDER + String.join(", ", destinations);
     return holder.substring(0, Math.min(holder.length(), MAX_HOLDER));
   }
 

@@ -16,9 +16,9 @@ import java.util.Optional;
 public final class SnapshotForwarding {
   private SnapshotForwarding() {}
 
-  /// Empty if this host has to take the snapshot.
+  /// Returns empty if this host must take the snapshot itself.
   public static Optional<Taken> atOwner(
-      Context context, Resolver resolver, VmConnector connector, Order order) {
+      Context context, Resolver resolver, VmConnector connector, Order request) {
     OtherHosts hosts = context.otherHosts().get();
     if (hosts == null) {
       return Optional.empty();
@@ -26,8 +26,8 @@ public final class SnapshotForwarding {
     Optional<Taken> taken =
         Problems.guard(() ->
                 new OwnerRows(context, connector.writers().rows())
-                    .otherHost(resolver.disk(order.disk())))
-            .flatMap(owner -> hosts.snapshot(owner, order));
+                    .otherHost(resolver.disk(request.disk())))
+            .flatMap(owner -> hosts.snapshot(owner, request));
     EngineCall.expireReads();
     return taken;
   }

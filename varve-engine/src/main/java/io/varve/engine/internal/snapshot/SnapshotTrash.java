@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 /// Deleted snapshots that can be undeleted during a grace period. Until it ends and they are
 /// collected, their layers are treated like those of snapshots: no merge changes them.
 public final class SnapshotTrash {
-  private static final Duration LONGEST = Duration.ofDays(3650);
+  private static final Duration MAX_GRACE = Duration.ofDays(3650);
 
   private final Context context;
   private final Journal journal;
@@ -70,7 +70,7 @@ public final class SnapshotTrash {
 
   /// Refuses a grace period that is negative or longer than ten years.
   public static void requirePossible(Duration time) {
-    if (time.isNegative() || time.compareTo(LONGEST) > 0) {
+    if (time.isNegative() || time.compareTo(MAX_GRACE) > 0) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
           "the grace period cannot be " + time,

@@ -65,10 +65,10 @@ public final class SnapshotsImpl implements Snapshots {
   private final UsedDisks usedDisks;
   private final ReplicaHolds replicaHolds;
   private final SnapshotTrash trash;
-  private final PreRevertSnapshots left;
+  private final PreRevertSnapshots preRevert;
   private final FreeNames names;
   private final ComputeService compute;
-  private final DiskSnapshots taking;
+  private final DiskSnapshots diskSnapshots;
   private final SnapshotDeletes deletes;
 
   public SnapshotsImpl(
@@ -83,11 +83,11 @@ public final class SnapshotsImpl implements Snapshots {
       LabelSnapshot label,
       UsedDisks usedDisks,
       ReplicaHolds replicaHolds,
-      PreRevertSnapshots left,
+      PreRevertSnapshots preRevert,
       SnapshotDeletes deletes,
       SnapshotTrash trash,
       ComputeService compute,
-      DiskSnapshots taking) {
+      DiskSnapshots diskSnapshots) {
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
@@ -100,10 +100,10 @@ public final class SnapshotsImpl implements Snapshots {
     this.usedDisks = usedDisks;
     this.replicaHolds = replicaHolds;
     this.trash = trash;
-    this.left = left;
+    this.preRevert = preRevert;
     this.names = new FreeNames(context);
     this.compute = compute;
-    this.taking = taking;
+    this.diskSnapshots = diskSnapshots;
     this.deletes = deletes;
   }
 
@@ -133,7 +133,7 @@ public final class SnapshotsImpl implements Snapshots {
           names.require(found, name);
           FreeSpaceGuard.requireForLayer(context, found.site());
           if (kind == SnapshotKind.STORAGE) {
-            taking.take(found, name, remark);
+            diskSnapshots.take(found, name, remark);
           } else {
             compute.create(found, name, remark);
           }
@@ -185,9 +185,9 @@ public final class SnapshotsImpl implements Snapshots {
           Optional<SnapshotRow> row = storageRow(found, name);
           if (row.isPresent()) {
             List<Resolver.Found> disks = List.of(found);
-            String abandoned = keepAs == null ? left.name(disks) : null;
-            revertStorage(found, row.get(), keepAs == null ? abandoned : keepAs);
-            left.endUnder(abandoned, disks);
+            String preRevertName = keepAs == null ? preRevert.name(disks) : null;
+            revertStorage(found, row.get(), keepAs == null ? preRevertName : keepAs);
+            preRevert.endUnder(preRevertName, disks);
             reaper.collect(found.site(), found.disk().family(), false);
           } else {
             compute.revert(found, internal(found, snapshot), keepAs);

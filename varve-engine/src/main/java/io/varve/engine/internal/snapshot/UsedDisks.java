@@ -40,7 +40,7 @@ public final class UsedDisks {
     this.servedGuests = servedGuests;
   }
 
-  /// @param target the snapshot that the disk is to be reverted to, or null
+  /// @param target the snapshot that the caller wants to revert the disk to, or null
   public void requireUnused(Resolver.Found found, @Nullable String target) throws IOException {
     LayerRow active = context.read(tx -> tx.layer(found.disk().activeLayer())).orElse(null);
     Path file = active == null ? null : found.site().file(active);
@@ -54,9 +54,9 @@ public final class UsedDisks {
     }
   }
 
-  /// Like [OperationRunner#requireNoGuest], with the commands that free a disk that is in use.
+  /// Like [OperationRunner#requireNoGuest], but the error suggests commands that free the disk.
   ///
-  /// @param target the snapshot that the disk is to be reverted to, or null
+  /// @param target the snapshot that the caller wants to revert the disk to, or null
   public void requireNoGuest(Resolver.Found found, @Nullable String target) throws IOException {
     try {
       operations.requireNoGuest(List.of(found));
@@ -65,7 +65,7 @@ public final class UsedDisks {
     }
   }
 
-  /// @param target the snapshot that the disk is to be reverted to, or null
+  /// @param target the snapshot that the caller wants to revert the disk to, or null
   private RefusedException served(
       Resolver.Found found, @Nullable String target, ImageInUseException e) throws IOException {
     String address = found.address();

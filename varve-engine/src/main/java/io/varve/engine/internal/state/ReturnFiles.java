@@ -39,34 +39,34 @@ public final class ReturnFiles {
     void keep(UUID state, List<Args> disks) throws IOException;
   }
 
-  /// For a VM that has no such files, or keeps those that it has.
+  /// For a VM that has no auxiliary files, or whose files are not reverted.
   public static final ReturnFiles NONE = new ReturnFiles(Map.of(), null);
 
-  private final Map<Path, Path> former;
-  private final @Nullable Keeping present;
+  private final Map<Path, Path> savedFiles;
+  private final @Nullable Keeping currentFiles;
 
-  /// @param former the saved files, by target path
-  /// @param present null if the current files are not to be saved
-  public ReturnFiles(Map<Path, Path> former, @Nullable Keeping present) {
-    this.former = new TreeMap<>(former);
-    this.present = present;
+  /// @param savedFiles the saved files, by target path
+  /// @param currentFiles null if the current files are not to be saved
+  public ReturnFiles(Map<Path, Path> savedFiles, @Nullable Keeping currentFiles) {
+    this.savedFiles = new TreeMap<>(savedFiles);
+    this.currentFiles = currentFiles;
   }
 
   /// Adds the journal arguments for recovery.
   public void note(Args args, UUID state) {
-    args.with("state", present == null ? null : state).with("files", former.size());
+    args.with("state", currentFiles == null ? null : state).with("files", savedFiles.size());
     int i = 0;
-    for (Path target : former.keySet()) {
+    for (Path target : savedFiles.keySet()) {
       args.with("file-" + i++, target);
     }
   }
 
   public void prepare(List<Journal.Part> disks) throws IOException {
-    if (present != null) {
-      present.keep(
+    if (currentFiles != null) {
+      currentFiles.keep(
           disks.getFirst().args().id("state"), disks.stream().map(Journal.Part::args).toList());
     }
-    for (Map.Entry<Path, Path> file : former.entrySet()) {
+    for (Map.Entry<Path, Path> file : savedFiles.entrySet()) {
       Path target = file.getKey();
       Path copy = copyOf(target);
       Files.copy(file.getValue(), copy, StandardCopyOption.REPLACE_EXISTING);

@@ -95,7 +95,8 @@ public record SavedVmState(StateRecord record, Path folder) {
         || Files.isRegularFile(folder.resolve(DEFINITION));
   }
 
-  /// True if it must survive a power failure. The record of a single disk only repeats the default.
+  /// True if it must survive a power failure. The record of a single disk's snapshot need not,
+  /// because it contains only what is assumed if there is no record.
   boolean isPrecious() throws IOException {
     return isOfWholeVm() || memory() != null || !files().isEmpty();
   }

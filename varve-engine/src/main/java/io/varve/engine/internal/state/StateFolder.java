@@ -42,17 +42,17 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Thread-safe. A state is changed under the locks of its disks' families.
 ///
-/// @param like the folder whose owner it gets
+/// @param like the folder whose ownership `root` inherits
 /// @param site the pool of the first disk
 /// @param staged see [#stagedIn]; null otherwise
 public record StateFolder(
     Path root, Path like, PoolSite site, PoolLocks locks, @Nullable Fence staged) {
   public static final String NAME = "states";
-  private static final int MOST_COPIES = 5;
+  private static final int MAX_COPY_RETRIES = 5;
 
   /// Caches the records of complete states, which never change. A server would otherwise read
   /// thousands of them for each operation.
-  private static final Map<Path, Map<Path, StateRecord>> KNOWN = new ConcurrentHashMap<>();
+  private static final Map<Path, Map<Path, StateRecord>> RECORD_CACHE = new ConcurrentHashMap<>();
 
   /// The folder for VMs whose first disk is in this pool.
   public static StateFolder of(Context context, PoolSite site) {
@@ -72,20 +72,21 @@ public record StateFolder(
     Fence fence = staged;
     return fence == null
         ? root.resolve(id + PoolSite.UNFINISHED)
-        : Problems.guard(() -> fence.staged(whole(id)));
+        : Problems.guard(() -> fence.staged(completed(id)));
   }
 
   public boolean isUnfinished(UUID id) {
     return Files.isDirectory(unfinished(id));
   }
 
-  private Path whole(UUID id) {
+  private Path completed(UUID id) {
     return root.resolve(id.toString());
   }
 
   /// Creates the folder of a new state. Only its owner can read it, because it holds guest memory.
   ///
-  /// @param layer a layer of the VM, whose owner gets the folder so that QEMU can write there
+  /// @param layer a layer of the VM. Its owner becomes the folder's owner, so that QEMU can write
+  ///   there
   public void begin(StateRecord state, @Nullable String definition, Path layer) throws IOException {
     createRoot();
     Path folder = unfinished(state.id());
@@ -153,7 +154,7 @@ public record StateFolder(
     if (received) {
       all.put(SavedVmState.RECEIVED, text(""));
     }
-    Path folder = whole(state.id());
+    Path folder = completed(state.id());
     Path staged = fence.staged(folder);
     Files.createDirectory(
         staged, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -188,13 +189,14 @@ public record StateFolder(
       if (before.equals(Files.getLastModifiedTime(file.file()))) {
         return;
       }
-      if (i == MOST_COPIES) {
+      if (i == MAX_COPY_RETRIES) {
         throw new IOException(file.file() + " changed while it was copied");
       }
     }
   }
 
-  /// Records that an unfinished state has all its content, and flushes it if it is precious.
+  /// Records that an unfinished state has all its content, and flushes it if it must survive a
+  /// power failure.
   public void seal(StateRecord state) throws IOException {
     Path folder = unfinished(state.id());
     try (FileStorage file =
@@ -219,9 +221,9 @@ public record StateFolder(
     if (state != null && state.record().sealed()) {
       boolean precious = state.isPrecious();
       if (staged == null) {
-        Fence.renameOwnFolder(folder, whole(id));
+        Fence.renameOwnFolder(folder, completed(id));
       } else {
-        staged.publish(whole(id));
+        staged.publish(completed(id));
       }
       if (precious) {
         Directories.flush(root);
@@ -240,8 +242,8 @@ public record StateFolder(
     complete(id);
   }
 
-  /// Like [#completeAfterCrash(UUID)], but deletes an unsealed state of more disks than have
-  /// switched together. The guest may have run before the others did.
+  /// Like [#completeAfterCrash(UUID)], but deletes an unsealed state if it covers more disks than
+  /// switched atomically. The guest may have run before the other disks switched.
   public void completeAfterCrash(UUID id, int switchedTogether) throws IOException {
     SavedVmState state = read(unfinished(id));
     if (state != null
@@ -265,17 +267,17 @@ public record StateFolder(
   }
 
   /// Replaces the record of a complete state whose disks have moved to other pools. Other processes
-  /// may keep the previous one, so a disk is looked for in all pools.
+  /// may have cached the previous record, so readers search all pools for a disk.
   public void update(StateRecord state) throws IOException {
-    Path file = whole(state.id()).resolve(SavedVmState.RECORD);
+    Path file = completed(state.id()).resolve(SavedVmState.RECORD);
     byte[] text = state.encode().getBytes(StandardCharsets.UTF_8);
     locks.withAnyFence(site, fence -> fence.write(file, text));
-    KNOWN.remove(root);
+    RECORD_CACHE.remove(root);
   }
 
   /// The complete states whose first disk is one of these.
   public List<SavedVmState> startingWith(Set<UUID> disks) throws IOException {
-    KNOWN.remove(root);
+    RECORD_CACHE.remove(root);
     return all().stream()
         .filter(state ->
             state.record().disks().stream().limit(1).anyMatch(it -> disks.contains(it.disk())))
@@ -284,7 +286,7 @@ public record StateFolder(
 
   /// Deletes a complete or unfinished state, if it exists.
   public void discard(UUID id) throws IOException {
-    for (Path folder : List.of(unfinished(id), whole(id))) {
+    for (Path folder : List.of(unfinished(id), completed(id))) {
       if (Files.isDirectory(folder)) {
         locks.withAnyFence(site, fence -> fence.deleteFolder(folder));
       }
@@ -306,7 +308,7 @@ public record StateFolder(
 
   /// The complete states, oldest first, except the [#unreadable] ones.
   public List<SavedVmState> all() throws IOException {
-    Map<Path, StateRecord> before = KNOWN.getOrDefault(root, Map.of());
+    Map<Path, StateRecord> before = RECORD_CACHE.getOrDefault(root, Map.of());
     Map<Path, StateRecord> now = new HashMap<>();
     for (Path folder : folders(false)) {
       StateRecord record = before.get(folder);
@@ -316,9 +318,9 @@ public record StateFolder(
       }
     }
     if (now.isEmpty()) {
-      KNOWN.remove(root);
+      RECORD_CACHE.remove(root);
     } else {
-      KNOWN.put(root, now);
+      RECORD_CACHE.put(root, now);
     }
     return sorted(now.entrySet().stream().map(e -> new SavedVmState(e.getValue(), e.getKey())));
   }
@@ -335,11 +337,11 @@ public record StateFolder(
     return bytes;
   }
 
-  /// The folders of complete states that [#all] lacks, because their record is damaged, unreadable
+  /// The folders of complete states that [#all] omits, because their record is damaged, unreadable
   /// or of a newer version.
   List<Path> unreadable() throws IOException {
     return folders(false).stream()
-        .filter(folder -> !KNOWN.getOrDefault(root, Map.of()).containsKey(folder))
+        .filter(folder -> !RECORD_CACHE.getOrDefault(root, Map.of()).containsKey(folder))
         .filter(folder -> !Files.notExists(folder.resolve(SavedVmState.RECORD)))
         .filter(folder -> Files.isDirectory(folder) && read(folder) == null)
         .toList();

@@ -34,11 +34,11 @@ public final class VmStateWriter {
 
   /// @param vm null if it is off and has no stored definition
   /// @param whole true for a snapshot of the whole VM, false for one of some disks
-  /// @param layer of a disk of the VM
+  /// @param layer the file of any layer of the VM's disks
   public static VmStateWriter begin(
       StateFolder folder, StateRecord record, @Nullable RunningVm vm, boolean whole, Path layer)
       throws IOException {
-    // The record of single disks has no further content, so it is sealed at once.
+    // The state of individual disks has no further content, so it is sealed at once.
     boolean known = !whole && record.asked() == Consistency.CRASH;
     StateRecord first = known ? record.sealed(Consistency.CRASH, List.of()) : record;
     VmStateWriter writer = new VmStateWriter(folder, first);
@@ -55,7 +55,7 @@ public final class VmStateWriter {
     return writer;
   }
 
-  /// The disks can be restored without it.
+  /// Returns null on failure, because the disks can be restored without the definition.
   private @Nullable String definition(RunningVm vm) {
     try {
       return vm.bootDefinition();

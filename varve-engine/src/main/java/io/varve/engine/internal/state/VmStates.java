@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 /// Thread-safe.
 public final class VmStates {
   /// An unfinished state of this age is abandoned.
-  private static final Duration LONGEST = Duration.ofDays(1);
+  private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
 
   private final Context context;
 
@@ -41,7 +41,7 @@ public final class VmStates {
         .toList();
   }
 
-  /// All of them, by pool and time.
+  /// All complete states, ordered by pool and time.
   public List<SavedVmState> all() throws IOException {
     List<SavedVmState> states = new ArrayList<>();
     for (StateFolder folder : folders()) {
@@ -58,14 +58,14 @@ public final class VmStates {
     return states;
   }
 
-  /// The one that a snapshot of a disk belongs to.
+  /// The state that a disk's snapshot belongs to.
   public Optional<SavedVmState> of(UUID snapshot) throws IOException {
     return all().stream().filter(state -> snapshots(state).contains(snapshot)).findFirst();
   }
 
-  /// Deletes unusable states after snapshots of a locked family were deleted. Memory and files go
-  /// with a state's first snapshot, and its record with the last. A snapshot that can be undeleted
-  /// still counts.
+  /// Deletes unusable states after snapshots of a locked family were deleted. A state loses its
+  /// memory and files as soon as one of its snapshots is deleted, and its record when all are. A
+  /// snapshot that can be undeleted counts as existing.
   public void sweep(UUID family) throws IOException {
     for (StateFolder folder : folders()) {
       for (SavedVmState state : folder.unfinished()) {
@@ -73,10 +73,10 @@ public final class VmStates {
           settle(folder, state);
         }
       }
-      List<SavedVmState> whole = folder.all();
-      Set<UUID> there = snapshots(whole);
-      for (SavedVmState state : whole) {
-        if (!there.containsAll(snapshots(state))) {
+      List<SavedVmState> completed = folder.all();
+      Set<UUID> existing = snapshots(completed);
+      for (SavedVmState state : completed) {
+        if (!existing.containsAll(snapshots(state))) {
           sweep(folder, state);
         }
       }
@@ -98,7 +98,8 @@ public final class VmStates {
     return of.record().disks().stream().map(StateRecord.Member::snapshot).toList();
   }
 
-  /// Its writer would hold the lock that the caller has. Unknown disks may belong to another home.
+  /// A state of this family is abandoned, because its writer would hold the lock that the caller
+  /// holds. If all its disks are unknown, they may belong to another home, so its age decides.
   private boolean isAbandoned(SavedVmState state, UUID family) {
     List<UUID> families =
         state.record().disks().stream()
@@ -106,13 +107,13 @@ public final class VmStates {
             .map(DiskRow::family)
             .toList();
     return families.isEmpty()
-        ? context.now() - state.record().takenMillis() > LONGEST.toMillis()
+        ? context.now() - state.record().takenMillis() > ABANDONED_AFTER.toMillis()
         : families.contains(family);
   }
 
   /// Completes or discards an abandoned state.
   private void settle(StateFolder folder, SavedVmState state) throws IOException {
-    if (state.record().sealed() && left(state) == state.record().disks().size()) {
+    if (state.record().sealed() && remaining(state) == state.record().disks().size()) {
       folder.complete(state.record().id());
     } else {
       folder.discard(state.record().id());
@@ -120,28 +121,28 @@ public final class VmStates {
   }
 
   private void sweep(StateFolder folder, SavedVmState state) throws IOException {
-    int left = left(state);
-    if (left == 0) {
+    int remaining = remaining(state);
+    if (remaining == 0) {
       folder.discard(state.record().id());
-    } else if (left < state.record().disks().size()) {
+    } else if (remaining < state.record().disks().size()) {
       folder.deleteContents(state);
     }
   }
 
   /// How many of its snapshots exist or can be undeleted.
-  private int left(SavedVmState state) throws IOException {
-    int left = 0;
+  private int remaining(SavedVmState state) throws IOException {
+    int remaining = 0;
     for (StateRecord.Member member : state.record().disks()) {
-      if (context.read(tx -> isThere(tx, member)) || isInUnknownFile(member)) {
-        left++;
+      if (context.read(tx -> mayExist(tx, member)) || isInUnknownFile(member)) {
+        remaining++;
       }
     }
-    return left;
+    return remaining;
   }
 
   /// An unknown pool may be known to another home. A snapshot may also have moved to another disk,
   /// or still be in the journal.
-  private static boolean isThere(CatalogTx tx, StateRecord.Member member) {
+  private static boolean mayExist(CatalogTx tx, StateRecord.Member member) {
     UUID snapshot = member.snapshot();
     return tx.pool(member.pool()).isEmpty()
         || has(tx, member.disk(), snapshot)
@@ -158,7 +159,7 @@ public final class VmStates {
     return tx.snapshots(disk).stream().map(SnapshotRow::id).anyMatch(snapshot::equals);
   }
 
-  /// This catalog may be older than the pool.
+  /// Checks the files that the metadata does not list, because it may be older than the pool.
   private boolean isInUnknownFile(StateRecord.Member member) throws IOException {
     PoolSite site = new PoolSite(context.read(tx -> tx.pool(member.pool())).orElseThrow());
     return site.virtual() && UnknownReaders.of(context, site).hasSnapshot(member.snapshot());

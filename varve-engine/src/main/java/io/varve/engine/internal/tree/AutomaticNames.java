@@ -15,7 +15,7 @@ public final class AutomaticNames {
   private static final String READ = "now";
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
-  private static final int LONGEST_NAME = 63;
+  private static final int MAX_NAME_LENGTH = 63;
 
   private AutomaticNames() {}
 
@@ -60,7 +60,7 @@ public final class AutomaticNames {
 
   private static String free(String stem, Instant now, Predicate<String> taken) {
     String stamp = "-" + STAMP.format(now);
-    String cut = stem.substring(0, Math.min(stem.length(), LONGEST_NAME - stamp.length() - 4));
+    String cut = stem.substring(0, Math.min(stem.length(), MAX_NAME_LENGTH - stamp.length() - 4));
     return free(cut + stamp, taken);
   }
 

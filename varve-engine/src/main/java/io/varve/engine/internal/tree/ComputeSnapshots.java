@@ -122,8 +122,8 @@ public final class ComputeSnapshots {
         && entry.name().equals(row.name());
   }
 
-  /// Brings the catalog's rows of a disk in line with the file: drops those that are gone, adds
-  /// those that another program made.
+  /// Synchronizes a disk's snapshot rows with its image: deletes the rows of snapshots that no
+  /// longer exist, and adds rows for those that another program created.
   public static void align(CatalogTx tx, DiskRow disk, List<InternalSnapshot> inFile) {
     List<SnapshotRow> known =
         tx.snapshots(disk.id()).stream().filter(r -> r.kind() == SnapshotKind.COMPUTE).toList();

@@ -163,7 +163,7 @@ public final class Family {
     }
   }
 
-  /// By time of creation.
+  /// All layers, oldest first.
   public Collection<LayerRow> layers() {
     return layers.values();
   }
@@ -180,7 +180,7 @@ public final class Family {
     return disks.get(id);
   }
 
-  /// The layers that were made for a disk, by time of creation.
+  /// The layers that were created for a disk, oldest first.
   public List<LayerRow> layersOf(UUID disk) {
     return layersOfDisk.getOrDefault(disk, List.of());
   }
@@ -189,7 +189,7 @@ public final class Family {
     return namesByLayer.get(layer);
   }
 
-  /// The storage snapshots of a disk, by time.
+  /// The storage snapshots of a disk, oldest first.
   public List<SnapshotRow> storageNames(UUID disk) {
     return storage.getOrDefault(disk, List.of());
   }
@@ -216,7 +216,7 @@ public final class Family {
     return readers.getOrDefault(layer.id(), 0);
   }
 
-  /// The layers of a disk's chain, the newest first.
+  /// The backing chain that starts at this layer, top first.
   public List<LayerRow> chain(UUID top) {
     List<LayerRow> chain = new ArrayList<>();
     for (LayerRow at = layers.get(top);
@@ -240,7 +240,7 @@ public final class Family {
     return branch;
   }
 
-  /// The nearest named layer at or beneath a layer.
+  /// The snapshot of the nearest layer, at or below this one, that has a snapshot name.
   public @Nullable SnapshotRow namedBeneath(@Nullable UUID from) {
     for (LayerRow at = layer(from); at != null; at = layer(at.parent())) {
       SnapshotRow name = namesByLayer.get(at.id());

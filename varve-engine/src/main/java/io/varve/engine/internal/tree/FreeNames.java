@@ -34,7 +34,7 @@ public final class FreeNames {
     this.context = context;
   }
 
-  /// No snapshot of either kind has the name.
+  /// Refuses if a storage or compute snapshot of the disk has this name.
   public void require(Resolver.Found found, String name) throws IOException {
     require(found, name, "Choose another name, or delete it first.");
   }
@@ -67,8 +67,7 @@ public final class FreeNames {
     }
   }
 
-  /// A valid name that resembles one from another program, and is not among `taken`. It is added
-  /// there.
+  /// Derives a valid, unused name from one that another program assigned, and adds it to `taken`.
   public static String derive(String given, Set<String> taken) {
     String plain =
         given

@@ -22,14 +22,14 @@ final class Originals {
 
   /// The disks in `named` that are not replicas of another one in it.
   static List<Resolver.Found> of(Context context, List<Resolver.Found> named) {
-    Set<String> copies = new HashSet<>();
+    Set<String> replicas = new HashSet<>();
     for (Resolver.Found each : named) {
-      for (ReplicationRow copy : copiesOf(context, each)) {
-        String to = copy.destination();
-        copies.add(to.contains("/") ? to : to + "/" + each.disk().name());
+      for (ReplicationRow replication : replicationsOf(context, each)) {
+        String to = replication.destination();
+        replicas.add(to.contains("/") ? to : to + "/" + each.disk().name());
       }
     }
-    return named.stream().filter(each -> !copies.contains(each.address())).toList();
+    return named.stream().filter(each -> !replicas.contains(each.address())).toList();
   }
 
   /// If a disk is the replica of one in this home that has been deleted or renamed since, the name
@@ -65,12 +65,12 @@ final class Originals {
       Context context, Resolver.Found original, Resolver.Found replica) {
     String name = replica.disk().name();
     return !original.disk().name().equals(name)
-        && copiesOf(context, original).stream()
+        && replicationsOf(context, original).stream()
             .anyMatch(row ->
                 row.destination().equals(replica.site().row().name()) && row.name().equals(name));
   }
 
-  private static List<ReplicationRow> copiesOf(Context context, Resolver.Found disk) {
+  private static List<ReplicationRow> replicationsOf(Context context, Resolver.Found disk) {
     try {
       return context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
           .filter(row -> row.disk().equals(disk.disk().id()))

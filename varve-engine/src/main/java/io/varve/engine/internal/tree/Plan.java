@@ -40,7 +40,7 @@ public final class Plan {
 
   private final List<LayerRow> removed = new ArrayList<>();
   private final Set<UUID> gone = new HashSet<>();
-  private final List<MergeRange> runs = new ArrayList<>();
+  private final List<MergeRange> ranges = new ArrayList<>();
   private final Set<UUID> merged = new HashSet<>();
   private final List<LayerRow> kept = new ArrayList<>();
 
@@ -58,7 +58,7 @@ public final class Plan {
   public static Plan of(Family family, Set<UUID> explicit, boolean clones) {
     Plan plan = new Plan(family, Set.of(), explicit, clones);
     plan.removed.addAll(family.unread());
-    plan.findRuns(family.layers().stream().filter(plan::stays).toList());
+    plan.findRanges(family.layers().stream().filter(plan::isRetiredAndRead).toList());
     return plan;
   }
 
@@ -72,7 +72,7 @@ public final class Plan {
     Plan plan = new Plan(family, ids, named ? ids : Set.of(), false);
     List<LayerRow> touched = new ArrayList<>(layers);
     touched.addAll(plan.remove(layers));
-    plan.findRuns(touched.stream().filter(plan::stays).toList());
+    plan.findRanges(touched.stream().filter(plan::isRetiredAndRead).toList());
     plan.kept.removeIf(row -> !ids.contains(row.id()));
     return plan;
   }
@@ -83,7 +83,7 @@ public final class Plan {
   }
 
   public List<MergeRange> runs() {
-    return runs;
+    return ranges;
   }
 
   /// Retired layers that have to stay.
@@ -120,20 +120,20 @@ public final class Plan {
     return readers.getOrDefault(row.id(), family.readers(row));
   }
 
-  /// True for a retired layer that a disk reads.
-  private boolean stays(LayerRow row) {
+  /// True for a retired layer that is still referenced.
+  private boolean isRetiredAndRead(LayerRow row) {
     return isRetired(row) && !gone.contains(row.id()) && !family.isUnread(row);
   }
 
-  /// True if exactly one node reads this retired layer.
-  private boolean single(LayerRow row) {
-    return stays(row) && readers(row) == 1;
+  /// True if exactly one layer reads this retired layer.
+  private boolean hasOneReader(LayerRow row) {
+    return isRetiredAndRead(row) && readers(row) == 1;
   }
 
-  private void findRuns(List<LayerRow> retired) {
+  private void findRanges(List<LayerRow> retired) {
     Set<UUID> seen = new HashSet<>();
     for (LayerRow row : retired) {
-      if (single(row) && !seen.contains(row.id())) {
+      if (hasOneReader(row) && !seen.contains(row.id())) {
         descend(reader(row), seen);
       }
     }
@@ -143,7 +143,7 @@ public final class Plan {
   /// The nearest descendant that is not itself a retired layer with one reader.
   private LayerRow reader(LayerRow row) {
     LayerRow at = row;
-    while (single(at)) {
+    while (hasOneReader(at)) {
       at =
           family.children(at.id()).stream()
               .filter(child -> !gone.contains(child.id()) && !family.isUnread(child))
@@ -159,7 +159,7 @@ public final class Plan {
     LayerRow topBefore = node;
     List<LayerRow> range = new ArrayList<>();
     boolean isNew = deleted.isEmpty();
-    for (LayerRow at = parent(node); at != null && single(at); at = parent(at)) {
+    for (LayerRow at = parent(node); at != null && hasOneReader(at); at = parent(at)) {
       seen.add(at.id());
       if (!mayMerge(at, top)) {
         close(top, range, isNew);
@@ -182,7 +182,7 @@ public final class Plan {
   /// @param isNew true if the delete creates or changes this range
   private void close(LayerRow top, List<LayerRow> range, boolean isNew) {
     if (!range.isEmpty() && isNew) {
-      runs.add(new MergeRange(top, List.copyOf(range)));
+      ranges.add(new MergeRange(top, List.copyOf(range)));
     }
     range.forEach(row -> merged.add(row.id()));
   }

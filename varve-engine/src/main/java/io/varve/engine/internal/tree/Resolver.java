@@ -72,7 +72,7 @@ public final class Resolver {
             + ".");
   }
 
-  /// The id of the disk that has this address, if one has it.
+  /// The ID of the disk with this address, if there is one.
   public Optional<UUID> idOf(String address) {
     try {
       return Optional.of(disk(DiskAddress.parse(address)).disk().id());
@@ -81,7 +81,7 @@ public final class Resolver {
     }
   }
 
-  /// All disks that the address may mean, at least one.
+  /// All disks that match the address; at least one.
   private static List<Found> disks(CatalogTx tx, DiskAddress address) {
     String poolName = address.pool();
     if (poolName != null) {
@@ -124,7 +124,8 @@ public final class Resolver {
         "List its snapshots: varve snapshot list " + address.diskOnly() + ".");
   }
 
-  /// The snapshot that the address names, as far as the catalog knows it.
+  /// The row of the snapshot that the address names. Reads only the metadata, and does not check
+  /// that it is a storage snapshot.
   public SnapshotRow storageSnapshot(DiskRow disk, DiskAddress address) {
     String name = snapshotName(address);
     return context.read(tx -> tx.snapshot(disk.id(), name)).orElseThrow(() -> noSnapshot(address));

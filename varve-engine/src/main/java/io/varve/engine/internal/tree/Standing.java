@@ -21,14 +21,14 @@ public final class Standing {
   private final Context context;
   private final PoolSite site;
   private final LayerRow top;
-  private final @Nullable ChainLook beneath;
+  private final @Nullable ChainLook backingCheck;
 
   private Standing(Context context, PoolSite site, LayerRow top) {
     this.context = context;
     this.site = site;
     this.top = top;
     UUID parent = top.parent();
-    this.beneath = parent == null ? null : ChainIndexes.look(site, top.family(), parent);
+    this.backingCheck = parent == null ? null : ChainIndexes.look(site, top.family(), parent);
   }
 
   /// Starts the check.
@@ -41,11 +41,11 @@ public final class Standing {
     of(context, site, top).require();
   }
 
-  /// Waits for the answer.
+  /// Waits for the result.
   ///
   /// @throws DamagedException if a file is missing
   public void require() {
-    if (beneath != null && Files.exists(site.file(top)) && beneath.stands()) {
+    if (backingCheck != null && Files.exists(site.file(top)) && backingCheck.stands()) {
       return;
     }
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {

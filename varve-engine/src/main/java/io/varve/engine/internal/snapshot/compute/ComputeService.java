@@ -22,7 +22,7 @@ import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Creates, deletes and reverts to the compute snapshots of one disk, which is at rest or open in a
+/// Creates, deletes and reverts to the compute snapshots of one disk, which is offline or open in a
 /// registered VM. The caller holds the family's lock.
 public final class ComputeService {
   private final Context context;
@@ -97,8 +97,8 @@ public final class ComputeService {
       if (!other.writable() || other.equals(disk.open())) {
         continue;
       }
-      try (Qcow2Layer look = LayerFiles.openToLook(other.file())) {
-        if (look.snapshots().list().stream().anyMatch(of -> of.name().equals(snapshot.name()))) {
+      try (Qcow2Layer opened = LayerFiles.openToLook(other.file())) {
+        if (opened.snapshots().list().stream().anyMatch(of -> of.name().equals(snapshot.name()))) {
           throw new RefusedException(
               ProblemCode.VM_REFUSED,
               "VM '%s' is running, and libvirt would delete @%s from all of its disks"
@@ -132,15 +132,15 @@ public final class ComputeService {
   private void load(
       Runner runner, LiveDisk disk, InternalSnapshot snapshot, @Nullable String keepAs)
       throws IOException {
-    boolean alone = runner.vm().disks().stream().filter(VmDisk::writable).count() == 1;
-    if (!alone || snapshot.vmStateSize() == 0) {
+    boolean onlyDisk = runner.vm().disks().stream().filter(VmDisk::writable).count() == 1;
+    if (!onlyDisk || snapshot.vmStateSize() == 0) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
           "VM '%s' is running on disk '%s', and %s"
               .formatted(
                   runner.name(),
                   disk.found().address(),
-                  alone ? "the snapshot has no memory" : "has other disks too"),
+                  onlyDisk ? "the snapshot has no memory" : "has other disks too"),
           "Shut it down first, or revert the whole VM: varve vm revert %s@%s%s."
               .formatted(
                   runner.name(), snapshot.name(), snapshot.vmStateSize() == 0 ? " --restart" : ""));

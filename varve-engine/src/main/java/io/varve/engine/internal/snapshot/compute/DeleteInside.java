@@ -136,14 +136,14 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
     ImageOwner image = new ImageOwner(connector, steps.site(), steps.args());
     steps
         .beforeRecovery(() -> image.settle(steps.crashed()))
-        .commitPoint(() -> steps.crashed() || left(image, it).isEmpty());
+        .commitPoint(() -> steps.crashed() || remaining(image, it).isEmpty());
     if (steps.recovering()) {
       steps.step(
           null,
           () -> {
-            Optional<InternalSnapshot> left = left(image, it);
-            if (left.isPresent()) {
-              image.delete(left.get());
+            Optional<InternalSnapshot> remaining = remaining(image, it);
+            if (remaining.isPresent()) {
+              image.delete(remaining.get());
             }
             image.forget();
           });
@@ -151,7 +151,8 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
     steps.commit(tx -> ComputeRecords.deleted(tx, it.disk, it.internal, it.name));
   }
 
-  private static Optional<InternalSnapshot> left(ImageOwner image, Deleted it) throws IOException {
+  private static Optional<InternalSnapshot> remaining(ImageOwner image, Deleted it)
+      throws IOException {
     return image
         .find(it.name)
         .filter(entry -> entry.id().equals(it.internal))

@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Changes an image that contains compute snapshots: directly if it is at rest, and otherwise
+/// Changes an image that contains compute snapshots: directly if it is offline, and otherwise
 /// through the VM that has it open.
 final class ImageOwner {
   private final VmConnector connector;
@@ -42,7 +42,7 @@ final class ImageOwner {
   /// Waits for the pending requests of an earlier operation, and thaws a guest that a crashed one
   /// has frozen. Returns true if a VM has loaded a snapshot.
   ///
-  /// @param crashed the operation's process died, so an image at rest is repaired
+  /// @param crashed true if the operation's process died; an offline image is then repaired
   boolean settle(boolean crashed) throws IOException {
     boolean loaded = settleVm();
     try {

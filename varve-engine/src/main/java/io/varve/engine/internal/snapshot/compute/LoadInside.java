@@ -18,27 +18,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/// Has a running VM go back to a snapshot with memory, inside the images that it has open. The VM
-/// loads disks and memory, and its guest goes on from there. The VM forgets what came of that once
-/// the catalog knows it.
+/// Reverts a running VM to a compute snapshot with memory, stored in the images that it has open.
+/// The VM loads disks and memory, and its guest resumes from that state. The VM retains the result
+/// of the request until Varve has recorded it.
 ///
-/// A VM carries out its order also when Varve has died, and tells recovery what came of it. Of a VM
-/// that has ended since nothing is known but its images, which are left as they are.
+/// A VM completes the request even if Varve has crashed, and reports the result to recovery. If the
+/// VM has exited since, the result is unknown and its images are left unchanged.
 public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
   record Loaded(UUID disk, UUID group, String file, UUID layer, String name, String vm) {}
 
-  private final VmConnector runners;
+  private final VmConnector connector;
 
-  public LoadInside(Context context, Journal journal, VmConnector runners) {
+  public LoadInside(Context context, Journal journal, VmConnector connector) {
     super("revert-inside-live", Loaded.class, context, journal);
-    this.runners = runners;
+    this.connector = connector;
   }
 
-  /// Loads it, under the locks of all families.
+  /// Loads the snapshot. The caller holds the locks of all families.
   ///
-  /// @param disks all that the VM writes to, the one whose image has the memory first
+  /// @param disks all writable disks of the VM, starting with the one whose image contains the
+  ///   memory
   public SwitchOutcome load(Runner runner, List<LiveDisk> disks, String name) throws IOException {
-    // What an earlier one left there would pass for this one's.
+    // The result of an earlier request would be mistaken for the result of this one.
     runner.vm().inside().forget();
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
@@ -68,7 +69,7 @@ public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
 
   @Override
   protected void list(Steps steps, Loaded it) {
-    ImageOwner image = new ImageOwner(runners, steps.site(), steps.args());
+    ImageOwner image = new ImageOwner(connector, steps.site(), steps.args());
     steps.commitPoint(() -> {
       boolean loaded = image.settle(steps.crashed());
       boolean forward = steps.group().goesForward(_ -> loaded);

@@ -38,8 +38,8 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Creates, applies and deletes compute snapshots of a disk at rest. The writes are ordered so that
-/// a crash can only leak clusters.
+/// Creates, applies and deletes compute snapshots of an offline disk. The writes are ordered so
+/// that a crash can only leak clusters.
 ///
 /// Recovery repairs the image, which reclaims those clusters, and then reads its snapshot table. A
 /// create is completed if the snapshot exists, an apply if the disk equals the snapshot, and a
@@ -160,14 +160,14 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
     return CloseQuietly.by(
         LayerFiles.openActive(site.file(it.file), it.layer),
         layer -> {
-          Optional<InternalSnapshot> there = it.in(layer.snapshots().list());
+          Optional<InternalSnapshot> existing = it.in(layer.snapshots().list());
           FreedSpace freed = new FreedSpace(0, 0);
           if (it.operation.equals(APPLY)) {
             layer.bitmaps().removeAll();
-            layer.snapshots().apply(there.orElseThrow());
-          } else if (it.operation.equals(DELETE) && there.isPresent()) {
-            freed = layer.snapshots().delete(there.get());
-          } else if (it.operation.equals(CREATE) && there.isEmpty()) {
+            layer.snapshots().apply(existing.orElseThrow());
+          } else if (it.operation.equals(DELETE) && existing.isPresent()) {
+            freed = layer.snapshots().delete(existing.get());
+          } else if (it.operation.equals(CREATE) && existing.isEmpty()) {
             layer.snapshots().create(it.name, Instant.ofEpochMilli(it.when));
           }
           // The flush releases the clusters of the old snapshot table. It must precede the commit,
@@ -182,11 +182,11 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
     Path file = steps.site().file(it.file);
     steps
         .beforeRecovery(() -> {
-          if (steps.crashed() && !isAnother(file, it)) {
+          if (steps.crashed() && !isReplaced(file, it)) {
             repair(file);
           }
         })
-        .commitPoint(() -> !isAnother(file, it) && isToFinish(file, it, steps.crashed()));
+        .commitPoint(() -> !isReplaced(file, it) && shouldComplete(file, it, steps.crashed()));
     if (steps.recovering()) {
       steps.step(null, () -> change(steps.site(), it));
     }
@@ -201,18 +201,18 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
   }
 
   /// True if the file has been replaced by another image, which the operation has not changed.
-  private static boolean isAnother(Path file, Change it) throws IOException {
+  private static boolean isReplaced(Path file, Change it) throws IOException {
     return Files.exists(file) && !LayerFiles.isLayer(file, it.layer);
   }
 
-  private static boolean isToFinish(Path file, Change it, boolean crashed) throws IOException {
+  private static boolean shouldComplete(Path file, Change it, boolean crashed) throws IOException {
     try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
-      Optional<InternalSnapshot> there = it.in(layer.snapshots().list());
+      Optional<InternalSnapshot> existing = it.in(layer.snapshots().list());
       return switch (it.operation) {
-        case CREATE -> there.isPresent();
+        case CREATE -> existing.isPresent();
         // The revert is not repeated, because a VM may have written to the disk since.
-        case APPLY -> there.isPresent() && layer.snapshots().isDisk(there.get());
-        default -> crashed || there.isEmpty();
+        case APPLY -> existing.isPresent() && layer.snapshots().isDisk(existing.get());
+        default -> crashed || existing.isEmpty();
       };
     }
   }
@@ -225,7 +225,7 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
     }
   }
 
-  /// The snapshot that an address names, in an open file.
+  /// Finds the snapshot that an address names in an open image.
   public static InternalSnapshot named(Qcow2Layer layer, DiskAddress address) throws IOException {
     return ComputeSnapshots.find(layer, Resolver.snapshotName(address), address);
   }

@@ -29,12 +29,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/// Puts the disks of a running VM back to compute snapshots, and starts its guest anew. The guest
-/// stands and the VM closes the images, which go back as those of a VM that is off: see
-/// [RevertInside]. Then the VM opens them again.
+/// Reverts the disks of a running VM to compute snapshots, and reboots its guest. The VM pauses the
+/// guest and closes the images, which are then reverted offline by [RevertInside]. Finally the VM
+/// reopens them.
 ///
-/// Recovery finishes what there is of the way back, then the VM gets the images. Where the way back
-/// had not begun, the guest starts anew from what the disks are.
+/// Recovery first recovers the offline revert, and then makes the VM reopen the images. If that
+/// revert had not started, the guest reboots from the unchanged disks.
 public final class RestartInside extends StepListOperation<RestartInside.Restarted> {
   record Restarted(UUID disk, String vm, String device, String file, UUID layer) {
     NewLayer image(PoolSite site) {
@@ -43,16 +43,18 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
     }
   }
 
-  private final VmConnector runners;
-  private final RevertInside atRest;
+  private final VmConnector connector;
+  private final RevertInside offline;
 
-  public RestartInside(Context context, Journal journal, VmConnector runners, RevertInside atRest) {
+  public RestartInside(
+      Context context, Journal journal, VmConnector connector, RevertInside offline) {
     super("revert-inside-restart", Restarted.class, context, journal);
-    this.runners = runners;
-    this.atRest = atRest;
+    this.connector = connector;
+    this.offline = offline;
   }
 
-  /// Reverts them, under the locks of all families; each image has a snapshot of that name.
+  /// Reverts the disks. The caller holds the locks of all families, and every image has a snapshot
+  /// of that name.
   public void revert(Runner runner, List<LiveDisk> disks, String name) throws IOException {
     // A refusal leaves nothing in the journal.
     InsideSnapshots inside = runner.vm().inside();
@@ -76,7 +78,7 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
             first
                 .onFailure(runner::close)
                 .step("let-go", () -> inside.letGo(LiveDisk.open(disks)))
-                .step(null, () -> atRest.revert(found, name, ReturnFiles.NONE))
+                .step(null, () -> offline.revert(found, name, ReturnFiles.NONE))
                 .step("give-back", () -> inside.giveBack(images)));
   }
 
@@ -96,7 +98,7 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
     steps.beforeRecovery(() -> {
       for (IntentRow row :
           context.read(tx -> tx.intents(steps.site().row().id(), steps.family()))) {
-        if (row.verb().equals(atRest.name())) {
+        if (row.verb().equals(offline.name())) {
           journal.recover(steps.site(), row);
         }
       }
@@ -108,10 +110,10 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
   }
 
   private void giveBack(Restarted it, NewLayer image) throws IOException {
-    try (Runner runner = runners.connect(it.vm)) {
+    try (Runner runner = connector.connect(it.vm)) {
       runner.vm().inside().giveBack(List.of(image));
     } catch (VmGoneException | NotFoundException _) {
-      // It starts from the images as they are.
+      // The VM opens the images in their current state when it is next started.
     }
   }
 }

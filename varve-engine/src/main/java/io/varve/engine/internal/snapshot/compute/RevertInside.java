@@ -22,12 +22,12 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Puts several disks at rest back to compute snapshots: all, or none. Copies of the VM's former
-/// files lie beside the present ones before the first image changes, and take their places after
-/// the last one: see [ReturnFiles].
+/// Atomically reverts several offline disks to compute snapshots. Copies of the VM's saved
+/// auxiliary files are staged next to the current ones before the first image changes, and replace
+/// them after the last one: see [ReturnFiles].
 ///
-/// Recovery goes forward once an image has changed. It leaves all as they are if a VM has worked
-/// with one of them since.
+/// Recovery completes the revert once any image has changed. It leaves all images as they are if a
+/// VM may have written to one of them since.
 public final class RevertInside extends StepListOperation<RevertInside.Reverted> {
   /// @param stamp see [OldLayer#watch]; null for a single disk
   record Reverted(
@@ -37,9 +37,10 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
     super("revert-inside", Reverted.class, context, journal);
   }
 
-  /// Reverts them, under the locks of all families; each image has a snapshot of that name.
+  /// Reverts the disks. The caller holds the locks of all families, and every image has a snapshot
+  /// of that name.
   ///
-  /// @param files of their VM, which go back with them
+  /// @param files the VM's auxiliary files, which are reverted with the disks
   public void revert(List<Resolver.Found> disks, String name, ReturnFiles files)
       throws IOException {
     UUID group = context.newId();
@@ -81,7 +82,8 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
     }
     steps
         .step("change", () -> apply(file, it))
-        // Disks that were at the snapshot already do not show that the revert has begun.
+        // Record the decision: a disk that already equalled the snapshot does not show that the
+        // revert has started.
         .step(null, () -> steps.group().goesForward(_ -> true))
         .step(null, () -> ReturnFiles.finish(steps.args()))
         .commit(() -> {

@@ -37,15 +37,15 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Atomically takes compute snapshots of several disks. A running VM takes them itself; for disks
-/// at rest, Varve changes one image after the other.
+/// Atomically takes compute snapshots of several disks. A running VM takes them itself; for offline
+/// disks, Varve changes one image after the other.
 ///
 /// A VM completes its request even if Varve has crashed. Recovery therefore thaws the guest, waits
 /// for the VM, and then reads the images. If all have the snapshot, it is recorded; otherwise it is
 /// deleted from those that have it.
 public final class TakeInside extends StepListOperation<TakeInside.Taken> {
-  /// @param vm the VM that changes the images; null if they are at rest
-  /// @param state the id of the VM state; null for a snapshot of one disk
+  /// @param vm the VM that changes the images; null if they are offline
+  /// @param state the ID of the VM state; null for a snapshot of one disk
   record Taken(
       UUID disk,
       UUID group,
@@ -81,7 +81,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
       boolean quiesce,
       PendingRemark remark,
       @Nullable StateSource source,
-      Order order)
+      Order request)
       throws IOException {
     // A refusal leaves nothing in the journal.
     InsideSnapshots inside = runner.vm().inside();
@@ -101,7 +101,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
           if (source != null && state != null) {
             first.step(null, () -> begin(source, state, disks.size()));
           }
-          first.step("change", () -> outcome.add(order.give(inside, LiveDisk.open(disks))));
+          first.step("change", () -> outcome.add(request.give(inside, LiveDisk.open(disks))));
           if (source != null) {
             first.step(null, () -> source.seal(VmStateWriter.reached(outcome.getFirst())));
           }
@@ -114,7 +114,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
     source.begin(state, Collections.nCopies(disks, state), context.now());
   }
 
-  /// Takes snapshots of disks at rest, with an unused name. The caller holds the locks of all
+  /// Takes snapshots of offline disks, with an unused name. The caller holds the locks of all
   /// families.
   public void takeAtRest(
       List<Resolver.Found> disks, String name, PendingRemark remark, StateSource source)

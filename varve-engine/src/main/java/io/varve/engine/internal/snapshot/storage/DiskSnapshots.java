@@ -17,8 +17,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 
-/// Takes storage snapshots of a disk: one at rest, or one that a known VM has open. Under the lock
-/// of the disk's family.
+/// Takes storage snapshots of a disk that is offline or open in a registered VM. The caller holds
+/// the lock of the disk's family.
 public final class DiskSnapshots {
   private final Context context;
   private final TakeSnapshot takeSnapshot;
@@ -39,19 +39,19 @@ public final class DiskSnapshots {
     this.takeLive = takeLive;
   }
 
-  /// @param name that is free
+  /// @param name an unused snapshot name
   public void take(Resolver.Found found, String name, PendingRemark remark) throws IOException {
     take(found, name, false, remark);
   }
 
-  /// Takes one for a clone of what the disk is now; returns its name.
+  /// Takes a snapshot to back a clone of the disk's current state, and returns its name.
   public String takeForClone(Resolver.Found found, String clone) throws IOException {
     String name = AutomaticNames.forClone(clone, now(), each -> isTaken(found, each));
     take(found, name, true, PendingRemark.NONE);
     return name;
   }
 
-  /// Takes one to be read, and deleted then; returns its name.
+  /// Takes a temporary snapshot, which the caller reads and then deletes, and returns its name.
   public String takeToRead(Resolver.Found found) throws IOException {
     String name = AutomaticNames.forReading(now(), each -> isTaken(found, each));
     take(found, name, true, PendingRemark.NONE);

@@ -40,13 +40,14 @@ import org.jspecify.annotations.Nullable;
 /// Each intent records `group` (all disks), `vm` and `device`. It also records `stamp`, if the old
 /// layer is watched for writes.
 final class LiveGroup {
-  /// One disk: the layer that the VM wrote to, and the one that it is to write to.
+  /// One disk of the group: the layer that the VM writes to before the switch, and the one after
+  /// it.
   record Member(UUID pool, UUID old, UUID next) {
     private String encode() {
       return pool + "/" + old + "/" + next;
     }
 
-    /// As each intent holds them.
+    /// Encodes the members as the `group` argument of each intent.
     static String encode(List<Member> all) {
       return String.join(" ", all.stream().map(Member::encode).toList());
     }
@@ -65,8 +66,8 @@ final class LiveGroup {
     }
   }
 
-  /// How long a VM may take to close its old layer, which writes to it.
-  private static final Duration LONGEST_CLOSE = Duration.ofSeconds(5);
+  /// The maximum time that a VM may take to close its old layer. Closing writes to the file.
+  private static final Duration MAX_CLOSE_TIME = Duration.ofSeconds(5);
 
   private final Context context;
   private final IntentGroup group;
@@ -80,7 +81,7 @@ final class LiveGroup {
     this.args = steps.args();
   }
 
-  /// All disks of the operation, but those of a pool that was lost and forgotten since.
+  /// All disks of the operation, except those in a pool that has since been lost and forgotten.
   List<Member> members() {
     return args.list("group").stream()
         .map(Member::decode)
@@ -88,7 +89,7 @@ final class LiveGroup {
         .toList();
   }
 
-  /// What is kept beside the disks lies in the pool of the first.
+  /// The folder for the VM state, which belongs to the pool of the first disk.
   StateFolder stateFolder() {
     return StateFolder.of(context, members().getFirst().site(context));
   }
@@ -109,27 +110,27 @@ final class LiveGroup {
 
   /// True if the VM has switched to the new layers, or all disks of a stopped VM have. The first
   /// disk that is recovered decides for all.
-  boolean switched(Steps.Condition question) throws IOException {
-    return group.goesForward(_ -> ask(question));
+  boolean switched(Steps.Condition condition) throws IOException {
+    return group.goesForward(_ -> evaluate(condition));
   }
 
   /// Decides again after a crash, unless a disk is finished or its pool is not mounted. A VM may
   /// have been started on the old layers since the decision was recorded.
-  void reconsider(Steps.Condition question) throws IOException {
+  void reconsider(Steps.Condition condition) throws IOException {
     if (left().size() == args.list("group").size()
         && members().stream().allMatch(each -> Files.exists(each.file(context, each.old())))) {
-      group.decide(ask(question), IntentGroup.Left::args);
+      group.decide(evaluate(condition), IntentGroup.Left::args);
     }
   }
 
-  private boolean ask(Steps.Condition question) throws IOException {
+  private boolean evaluate(Steps.Condition condition) throws IOException {
     for (Member member : members()) {
       member.site(context).requirePresent();
     }
-    return question.holds();
+    return condition.holds();
   }
 
-  /// Replays what a server left when it was killed during the switch.
+  /// Replays the pending writes that a server left if it was killed during the switch.
   void replayOldLayers() throws IOException {
     for (Member member : members()) {
       Path old = member.file(context, member.old());
@@ -183,7 +184,7 @@ final class LiveGroup {
     if (!Files.exists(next) || OldLayer.isWatched(stamp)) {
       return !Files.exists(next) || !OldLayer.isUnwritten(old, stamp);
     }
-    Instant closed = Files.getLastModifiedTime(next).toInstant().plus(LONGEST_CLOSE);
+    Instant closed = Files.getLastModifiedTime(next).toInstant().plus(MAX_CLOSE_TIME);
     if (Files.getLastModifiedTime(old).toInstant().isAfter(closed)
         && !isServed(connector)
         && LiveSwitch.holdsData(next)) {
@@ -196,12 +197,12 @@ final class LiveGroup {
     return each.args().id("next").equals(args.id("next"));
   }
 
-  /// The disks that are not dealt with yet.
+  /// The disks that have been neither completed nor rolled back yet.
   List<IntentGroup.Left> left() {
     return group.left();
   }
 
-  /// The new layers of these disks, as a driver takes them.
+  /// The new layers of the remaining disks, in the form that a VM driver accepts.
   List<NewLayer> layersLeft() {
     return left().stream().map(LiveGroup::layer).toList();
   }
@@ -215,17 +216,18 @@ final class LiveGroup {
         args.id("next"));
   }
 
-  /// True if the caller means the VM, or one of the disks that are left.
+  /// True if the current command applies to the VM or to one of the remaining disks; see
+  /// [EngineCall#means].
   boolean isMeant() {
     return EngineCall.means(args.text("vm"))
         || left().stream().anyMatch(each -> EngineCall.means(each.args().id("disk")));
   }
 
-  /// The file that the VM, or its stored definition, has as a disk; null if there is none.
+  /// The file that the VM or its stored definition uses for this device; null if there is none.
   ///
-  /// @throws BusyException if the VM does not answer, and the image locks do not show it either
-  private @Nullable Path diskNow(VmConnector runners, String device) throws IOException {
-    try (Runner runner = runners.connect(program(runners))) {
+  /// @throws BusyException if the VM does not respond, and the image locks are inconclusive
+  private @Nullable Path currentFile(VmConnector connector, String device) throws IOException {
+    try (Runner runner = connector.connect(writerName(connector))) {
       return runner.vm().disks().stream()
           .filter(disk -> disk.device().equals(device))
           .map(VmDisk::file)
@@ -244,21 +246,26 @@ final class LiveGroup {
     }
   }
 
-  /// The name of what has the disks open: the VM, or Varve's own server, which may have those of a
-  /// VM with a name.
-  private String program(VmConnector runners) throws IOException {
-    return runners.writerOf(args.text("vm"));
+  /// The name of the disks' writer: the VM itself, or Varve's server if it serves the VM's disks.
+  private String writerName(VmConnector connector) throws IOException {
+    return connector.writerOf(args.text("vm"));
   }
 
-  /// True if Varve's own server has the disks open, or had.
-  boolean isServed(VmConnector runners) throws IOException {
-    return runners.registry().find(args.text("vm")).filter(VmRegistry.Entry::isServed).isPresent();
+  /// True if the VM's disks are, or were, open in Varve's server.
+  boolean isServed(VmConnector connector) throws IOException {
+    return connector
+        .registry()
+        .find(args.text("vm"))
+        .filter(VmRegistry.Entry::isServed)
+        .isPresent();
   }
 
-  /// True if that was killed. The operation that meets this leaves its intent to the next server,
-  /// which has to find the layers as they were.
-  boolean isServerGone(VmConnector runners) throws IOException {
-    if (!isServed(runners) || !runners.writers().isGone(program(runners))) {
+  /// True if the disks' server was killed.
+  ///
+  /// @throws BusyException instead of returning true, unless this is recovery from a crash. The
+  ///   intent then stays for the next server, which must find the layers unchanged
+  boolean isServerGone(VmConnector connector) throws IOException {
+    if (!isServed(connector) || !connector.writers().isGone(writerName(connector))) {
       return false;
     }
     if (!crashed) {
@@ -270,13 +277,13 @@ final class LiveGroup {
     return true;
   }
 
-  /// True if the VM, or its definition, has one of the new layers as the disk of these args.
-  boolean isNamed(VmConnector runners) throws IOException {
-    return isNamed(runners, args.text("device"));
+  /// True if the VM or its definition uses one of the new layers for this intent's device.
+  boolean isNamed(VmConnector connector) throws IOException {
+    return isNamed(connector, args.text("device"));
   }
 
-  boolean isNamed(VmConnector runners, String device) throws IOException {
-    Path now = diskNow(runners, device);
+  boolean isNamed(VmConnector connector, String device) throws IOException {
+    Path now = currentFile(connector, device);
     if (now == null || !Files.exists(now)) {
       return false;
     }
@@ -289,59 +296,60 @@ final class LiveGroup {
     return false;
   }
 
-  /// Waits until the VM is done with the order: libvirt goes on with one whose sender has died. A
-  /// VM that cannot be reached is judged by its locks.
-  void settle(VmConnector runners) throws IOException {
-    try (Runner runner = runners.connect(program(runners))) {
+  /// Waits until the VM has finished the request, because libvirt continues a request whose sender
+  /// has died. If the VM is unreachable, its image locks decide.
+  void settle(VmConnector connector) throws IOException {
+    try (Runner runner = connector.connect(writerName(connector))) {
       try {
         runner.vm().recover(List.of(), false);
       } catch (VmGoneException | NoAnswerException _) {
-        // As above.
+        // The caller checks the image locks next.
       } catch (VmException e) {
         throw busy(e);
       }
     } catch (VmException | NotFoundException _) {
-      // As above.
+      // The caller checks the image locks next.
     }
   }
 
-  /// Has the stored definition of the VM name the new layer of this disk, and none below it.
-  void follow(VmConnector runners) throws IOException {
+  /// Points the VM's stored definition at this disk's new layer, without backing files.
+  void follow(VmConnector connector) throws IOException {
     List<NewLayer> layers = left().stream().filter(this::isThis).map(LiveGroup::layer).toList();
-    try (Runner runner = runners.connect(program(runners))) {
+    try (Runner runner = connector.connect(writerName(connector))) {
       runner.vm().moved(layers);
     } catch (VmGoneException | NotFoundException _) {
       // There is no definition to update.
     } catch (VmException e) {
-      // A VM that is off would start on the frozen layer. One that runs was switched by its own
-      // program, which updated the definition.
+      // A stopped VM would start on the frozen layer. A running one was switched by its hypervisor,
+      // which updated the definition.
       if (!layers.isEmpty() && !LiveSwitch.isOpen(layers.getFirst().file())) {
         throw busy(e);
       }
     }
   }
 
-  /// The VM closes all new layers, and its guest goes on. An order to switch that the VM has yet to
-  /// carry out fails from then on, so that only then it is certain that it does not switch.
-  void letAllGo(VmConnector runners, boolean thaw) throws IOException {
-    letGo(runners, layersLeft(), thaw);
+  /// Makes the VM close all new layers and resume its guest. A switch request that is still pending
+  /// fails from then on, so only after this call is it certain that the VM will not switch.
+  void letAllGo(VmConnector connector, boolean thaw) throws IOException {
+    letGo(connector, layersLeft(), thaw);
   }
 
-  /// The VM closes what was prepared for it and is not in use, and its guest goes on.
+  /// Makes the VM close the layer that was prepared for it, if it is unused, and resume its guest.
   ///
   /// @param unused the layer, or null if the VM writes to it
-  /// @param thaw the operation was to freeze the guest
-  void letGo(VmConnector runners, @Nullable Path unused, boolean thaw) throws IOException {
+  /// @param thaw true if the operation was going to freeze the guest
+  void letGo(VmConnector connector, @Nullable Path unused, boolean thaw) throws IOException {
     VmDisk disk = new VmDisk(args.text("device"), Path.of(""), true);
     letGo(
-        runners,
+        connector,
         unused == null ? List.of() : List.of(new NewLayer(disk, unused, args.id("next"))),
         thaw);
   }
 
-  private void letGo(VmConnector runners, List<NewLayer> unused, boolean thaw) throws IOException {
+  private void letGo(VmConnector connector, List<NewLayer> unused, boolean thaw)
+      throws IOException {
     if (thaw) {
-      thawServed(runners);
+      thawServed(connector);
     }
     boolean open = false;
     for (NewLayer layer : unused) {
@@ -350,31 +358,31 @@ final class LiveGroup {
     if (!open && !thaw) {
       return;
     }
-    try (Runner runner = runners.connect(program(runners))) {
+    try (Runner runner = connector.connect(writerName(connector))) {
       runner.vm().recover(unused, thaw);
     } catch (IOException | NotFoundException e) {
-      // A VM that has ended has nothing open, and no guest that stands. One that was forgotten has
-      // to be made known again only where it has the layer open.
+      // A VM that has exited has no open files and no paused guest. One that is no longer
+      // registered must be registered again only if it has the layer open.
       if (open || !(e instanceof VmGoneException || e instanceof NotFoundException)) {
         throw busy(e);
       }
     }
   }
 
-  /// A guest cannot thaw before the server has its disk open. The server thaws it then.
-  private void thawServed(VmConnector runners) throws IOException {
-    VmRegistry.Entry vm = runners.registry().find(args.text("vm")).orElse(null);
+  /// A guest cannot be thawed until the server has its disk open. The server then thaws it.
+  private void thawServed(VmConnector connector) throws IOException {
+    VmRegistry.Entry vm = connector.registry().find(args.text("vm")).orElse(null);
     if (vm != null
         && vm.isServed()
         && vm.hasHypervisor()
-        && diskNow(runners, args.text("device")) != null) {
+        && currentFile(connector, args.text("device")) != null) {
       GuestMarker.release(vm);
     }
   }
 
   /// True if the VM is off and has a definition to start it from.
-  boolean isOff(VmConnector runners) throws IOException {
-    try (Runner runner = runners.connect(program(runners))) {
+  boolean isOff(VmConnector connector) throws IOException {
+    try (Runner runner = connector.connect(writerName(connector))) {
       return runner.vm().state() == VmState.OFF;
     } catch (VmGoneException | NotFoundException _) {
       return false;

@@ -24,21 +24,22 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 
-/// Starts a VM that a revert has stopped or paused, where Varve was killed before it went on.
+/// Starts or resumes a VM that a revert had stopped or paused when Varve was killed.
 ///
-/// The disks of such a VM are finished by the next operation on any disk that shares layers with
-/// them. That one may be a clone in another VM. Its caller does not expect this VM to start, so
-/// that an operation that means the disk or the VM does it.
+/// The VM's disks are recovered by the next operation on any disk that shares layers with them,
+/// which may be a clone in another VM. The caller of that operation does not expect this VM to
+/// start, so the start is deferred to an operation that names the disk or the VM.
 public final class RestartLater extends StepListOperation<RestartLater.Start> {
-  /// @param layer that the disk was reverted to, and that the VM gets as `device`
-  /// @param rolledBack the layer is the one that the disk had before
+  /// @param layer the disk's active layer after the revert, which the VM opens as `device`
+  /// @param rolledBack true if the revert was rolled back, so that `layer` is the previous active
+  ///   layer
   record Start(UUID disk, UUID layer, String vm, String device, boolean rolledBack) {}
 
-  private final VmConnector runners;
+  private final VmConnector connector;
 
-  public RestartLater(Context context, Journal journal, VmConnector runners) {
+  public RestartLater(Context context, Journal journal, VmConnector connector) {
     super("revert-live-start", Start.class, context, journal);
-    this.runners = runners;
+    this.connector = connector;
   }
 
   @Override
@@ -46,12 +47,13 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
     return true;
   }
 
-  /// Called before the disk is finished, since nobody else knows of the VM after that.
+  /// Journals the deferred start. Call it before the disk's intent is deleted, because nothing else
+  /// records the VM after that.
   void leave(PoolSite site, UUID family, RevertLive.Reverted it) throws IOException {
     leave(site, family, new Start(it.disk(), it.next(), it.vm(), it.device(), false));
   }
 
-  /// The same for a disk whose revert is about to be rolled back.
+  /// Journals the deferred start for a disk whose revert is about to be rolled back.
   void leaveRolledBack(IntentGroup.Left disk) throws IOException {
     Args args = disk.args();
     leave(
@@ -74,7 +76,7 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
   }
 
   private void start(PoolSite site, Start it) throws IOException {
-    try (Runner runner = runners.connect(it.vm)) {
+    try (Runner runner = connector.connect(it.vm)) {
       VmState state = runner.vm().state();
       if (state == VmState.PAUSED) {
         runner.vm().recover(List.of(), false);
@@ -85,18 +87,19 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
         RevertLive.start(runner.vm(), List.of(new NewLayer(disk, file, it.layer)));
       }
     } catch (VmGoneException | NotFoundException _) {
-      // Its user starts it, if at all.
+      // The VM is gone or no longer registered, so starting it is up to its user.
     }
   }
 
-  /// False if the VM has run since, or the disk is another one now.
+  /// False if the disk has another active layer now, or if the VM has written to the new layer
+  /// since the revert.
   private boolean isAsReverted(PoolSite site, Start it) throws IOException {
     DiskRow disk = context.read(tx -> tx.disk(it.disk)).orElse(null);
     if (disk == null || !it.layer.equals(disk.activeLayer())) {
       return false;
     }
-    try (Qcow2Layer look = LayerFiles.openToLook(site.file(PoolSite.fileName(it.layer)))) {
-      return it.rolledBack || !FileFacts.holdsAnything(look);
+    try (Qcow2Layer opened = LayerFiles.openToLook(site.file(PoolSite.fileName(it.layer)))) {
+      return it.rolledBack || !FileFacts.holdsAnything(opened);
     }
   }
 }

@@ -51,9 +51,10 @@ import org.jspecify.annotations.Nullable;
 /// Otherwise it deletes the overlay. Only the old layers of a group are watched for writes, because
 /// a single disk can always be rolled back while its old layer is active.
 public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
-  /// @param old that took the writes, null if it is missing
-  /// @param next that takes them from then on
-  /// @param keep what the present state is kept as, with the id `snapshot`; null to let it go
+  /// @param old the previous active layer; null if it is missing
+  /// @param next the new active layer
+  /// @param keep the name of the snapshot that preserves the current state, with the ID `snapshot`;
+  ///   null to discard that state
   /// @param stamp see [OldLayer#watch]; null for a single disk
   record Reverted(
       UUID disk,
@@ -69,7 +70,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     super("snapshot-revert", Reverted.class, context, journal);
   }
 
-  /// Reverts, under the family's lock; `keepAs` is free.
+  /// Reverts one disk. The caller holds the family's lock, and `keepAs` is an unused name.
   public void revert(Resolver.Found found, LayerRow target, @Nullable String keepAs)
       throws IOException {
     PoolSite site = found.site();
@@ -122,10 +123,10 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
             : null);
   }
 
-  /// Reverts several disks, under the locks of all their families: all, or none.
+  /// Reverts several disks atomically. The caller holds the locks of all their families.
   ///
   /// @param targets the layer of each disk's snapshot, in the order of the disks
-  /// @param files of their VM, which go back with them
+  /// @param files the VM's auxiliary files, which are reverted with the disks
   public void revertAll(
       List<Resolver.Found> disks,
       List<LayerRow> targets,
@@ -164,13 +165,13 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
                 .step(null, () -> new LiveGroup(context, steps).decide()));
   }
 
-  /// Where the VM's present state is kept: in the pool of the first disk.
+  /// The folder that stores the VM's state from before the revert, in the pool of the first disk.
   private StateFolder folder(Steps steps) {
     return new LiveGroup(context, steps).stateFolder();
   }
 
-  /// Comes before the intents go: nobody else would do it after a crash.
-  private void returnFiles(Steps steps) throws IOException {
+  /// Must run before the intents are deleted, because nothing would repeat it after a later crash.
+  private void finishVmFiles(Steps steps) throws IOException {
     ReturnFiles.finish(steps.args());
     UUID state = steps.args().idOrNull("state");
     if (state != null) {
@@ -178,9 +179,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     }
   }
 
-  /// True if all disks that were to be reverted together can be: their overlays are there, and no
-  /// VM has worked with an old layer since.
-  private boolean allMade(Steps steps) throws IOException {
+  /// True if all disks of the group can be reverted: their overlays exist, and no VM can have
+  /// written to an old layer since. Always true for a single disk.
+  private boolean canCompleteAll(Steps steps) throws IOException {
     if (steps.args().textOrNull("group") == null) {
       return true;
     }
@@ -189,7 +190,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       for (IntentGroup.Left each : group.left()) {
         UUID next = each.args().id("next");
         if (!LayerFiles.isLayer(each.site().file(PoolSite.fileName(next)), next)
-            || isWorkedWith(each.site(), each.args())) {
+            || mayHaveBeenWritten(each.site(), each.args())) {
           return false;
         }
       }
@@ -197,8 +198,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     });
   }
 
-  /// Nobody uses the old layer, and no compute snapshot is lost with it. A file that is missing or
-  /// damaged is no reason to stay with it.
+  /// Refuses if the old layer is in use, or contains compute snapshots that would be lost. A
+  /// missing file does not prevent the revert. The caller handles a file that is no longer an
+  /// image.
   private static void requireRevertible(PoolSite site, LayerRow old, String address)
       throws IOException {
     Path file = site.file(old);
@@ -220,7 +222,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     }
   }
 
-  /// Makes the next layer, complete; its name is durable once the folder is flushed.
+  /// Creates the new active layer. Its name is durable once the folder is flushed.
   static Path makeOverlay(PoolSite site, DiskRow disk, LayerRow target, Reverted it)
       throws IOException {
     Path file = site.file(PoolSite.fileName(it.next));
@@ -235,7 +237,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     return file;
   }
 
-  /// The steps after the disk was put on its new layer.
+  /// Adds the steps that follow the switch to the new layer.
   Steps end(Steps steps, Reverted it) {
     UUID old = it.old;
     if (old != null && it.keep == null) {
@@ -263,7 +265,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     }
   }
 
-  /// Its data may still be recoverable by hand.
+  /// Keeps a destroyed layer's file, because its data may still be recoverable by hand.
   private void setAsideIfDestroyed(PoolSite site, Path file) throws IOException {
     if (isDestroyed(file)) {
       new SetAside(site).take(file);
@@ -310,7 +312,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// True if a VM may have written to the old layer after a crash. Those writes must not be lost.
-  private static boolean isWorkedWith(PoolSite site, Args args) throws IOException {
+  private static boolean mayHaveBeenWritten(PoolSite site, Args args) throws IOException {
     UUID old = args.idOrNull("old");
     return old != null
         && !isDestroyed(site.file(PoolSite.fileName(old)))
@@ -322,7 +324,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     steps
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
         .onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
-        .onRollback(null, () -> leaveFiles(steps))
+        .onRollback(null, () -> rollBackVmFiles(steps))
         .onRollback(
             null,
             () -> {
@@ -331,18 +333,18 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
               }
             })
         .commitPoint(() ->
-            // First, since it settles the matter for the other disks too.
-            allMade(steps)
+            // Evaluated first, because it also records the decision for the other disks.
+            canCompleteAll(steps)
                 && LayerFiles.isLayer(steps.file(it.next), it.next)
-                && !isWorkedWith(steps.site(), steps.args()))
-        .step("return", () -> returnFiles(steps));
+                && !mayHaveBeenWritten(steps.site(), steps.args()))
+        .step("return", () -> finishVmFiles(steps));
     end(steps, it);
   }
 
-  private void leaveFiles(Steps steps) throws IOException {
+  private void rollBackVmFiles(Steps steps) throws IOException {
     ReturnFiles.undo(steps.args());
     UUID state = steps.args().idOrNull("state");
-    if (state != null && !allMade(steps)) {
+    if (state != null && !canCompleteAll(steps)) {
       folder(steps).discard(state);
     }
   }

@@ -42,15 +42,15 @@ import org.jspecify.annotations.Nullable;
 /// or powered off, and restarted on an empty overlay of each snapshot's layer. Each old active
 /// layer is then kept as a snapshot, or deleted.
 ///
-/// The VM changes disk by disk. If it or its definition has one of the overlays, recovery gives it
-/// the others. Otherwise the overlays are deleted, and a VM that is off is started on its old
-/// layers: nothing shows whether its guest kept writing to them after the crash. Only a command
-/// that names the VM or its disk starts it ([RestartLater]). An old layer that a VM has opened for
-/// writing after the restart stays the active one.
+/// The VM switches one disk at a time. If it or its definition uses one of the overlays, recovery
+/// switches the other disks too. Otherwise the overlays are deleted, and a VM that is off is
+/// started on its old layers: nothing shows whether its guest kept writing to them after the crash.
+/// Only a command that names the VM or its disk starts it ([RestartLater]). An old layer that a VM
+/// has opened for writing after the restart remains the active layer.
 public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   /// @param layer the same as `old`
-  /// @param group all disks, as [LiveGroup] has them
-  /// @param state the id of the VM state that goes with `keep`
+  /// @param group all disks of the operation, encoded by [LiveGroup]
+  /// @param state the ID of the VM state that belongs to the snapshot `keep`
   record Reverted(
       UUID disk,
       UUID old,
@@ -64,32 +64,33 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       String vm,
       String device,
       @Nullable UUID state) {
-    /// The same as of a disk at rest.
-    private RevertDisk.Reverted atRest() {
+    /// The equivalent record for an offline disk.
+    private RevertDisk.Reverted toOffline() {
       return new RevertDisk.Reverted(disk, old, target, next, keep, snapshot, when, null);
     }
   }
 
-  private final RevertDisk atRest;
-  private final VmConnector runners;
-  private final RestartLater later;
+  private final RevertDisk offline;
+  private final VmConnector connector;
+  private final RestartLater restartLater;
 
   public RevertLive(
       Context context,
       Journal journal,
-      RevertDisk atRest,
-      VmConnector runners,
-      RestartLater later) {
+      RevertDisk offline,
+      VmConnector connector,
+      RestartLater restartLater) {
     super("revert-live", Reverted.class, context, journal);
-    this.atRest = atRest;
-    this.runners = runners;
-    this.later = later;
+    this.offline = offline;
+    this.connector = connector;
+    this.restartLater = restartLater;
   }
 
-  /// Reverts them, under the locks of all families; `keepAs` is free on each disk.
+  /// Reverts the disks. The caller holds the locks of all families, and `keepAs` is unused on every
+  /// disk.
   ///
   /// @param targets the layer of each disk's snapshot, in the order of the disks
-  /// @param source saves the VM state for `keepAs`; null without it
+  /// @param source saves the VM state for `keepAs`; null if there is no such snapshot
   public void revert(
       Runner runner,
       List<LiveDisk> disks,
@@ -193,7 +194,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       throws IOException {
     for (int i = 0; i < disks.size(); i++) {
       Resolver.Found found = disks.get(i).found();
-      RevertDisk.makeOverlay(found.site(), found.disk(), targets.get(i), all.get(i).atRest());
+      RevertDisk.makeOverlay(found.site(), found.disk(), targets.get(i), all.get(i).toOffline());
     }
     LiveDisk.flushFolders(disks);
   }
@@ -210,15 +211,15 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
               LiveSwitch.requireLeft(next);
               LayerFiles.undo(steps.fence(), next);
             })
-        .onRollback(null, () -> group.letGo(runners, next, false))
+        .onRollback(null, () -> group.letGo(connector, next, false))
         .commitPoint(() ->
             group.switched(() -> happened(group, steps.crashed()))
-                && !group.staysOnOldLayer(steps.site(), runners));
+                && !group.staysOnOldLayer(steps.site(), connector));
     if (steps.recovering()) {
       steps.step(null, () -> completeRestart(group, steps, it));
     }
     steps.step(null, () -> group.completeState(it.state));
-    atRest.end(steps, it.atRest());
+    offline.end(steps, it.toOffline());
   }
 
   private boolean happened(LiveGroup group, boolean crashed) throws IOException {
@@ -234,14 +235,14 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     if (holdsAnything(group) || anyHasNew(group)) {
       return true;
     }
-    group.letAllGo(runners, false);
+    group.letAllGo(connector, false);
     if (crashed) {
       startOnOldLayers(group);
     }
     return false;
   }
 
-  /// The operation may have ended between powering the VM off and changing its definition.
+  /// The operation may have crashed between powering the VM off and changing its definition.
   private void startOnOldLayers(LiveGroup group) throws IOException {
     List<NewLayer> layers = new ArrayList<>();
     for (NewLayer next : group.layersLeft()) {
@@ -251,32 +252,32 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       }
       layers.add(new NewLayer(next.disk(), old, PoolSite.layerOf(old).orElseThrow()));
     }
-    if (!group.isOff(runners)) {
+    if (!group.isOff(connector)) {
       return;
     }
     if (group.isMeant()) {
-      try (Runner runner = runners.connect(group.left().getFirst().args().text("vm"))) {
+      try (Runner runner = connector.connect(group.left().getFirst().args().text("vm"))) {
         start(runner.vm(), layers);
       }
     } else {
       for (IntentGroup.Left disk : group.left()) {
-        later.leaveRolledBack(disk);
+        restartLater.leaveRolledBack(disk);
       }
     }
   }
 
   private boolean anyHasNew(LiveGroup group) throws IOException {
     for (IntentGroup.Left each : group.left()) {
-      if (group.isNamed(runners, each.args().text("device"))) {
+      if (group.isNamed(connector, each.args().text("device"))) {
         return true;
       }
     }
     return false;
   }
 
-  /// A VM whose restart was cut short has some disks yet to get, or stands with all of them: its
-  /// guest must not go on with the memory that it had on the old ones. Or it is off, and its guest
-  /// has not begun anew.
+  /// Completes an interrupted restart. The VM may still have some old layers open, or be paused
+  /// with all new ones; its guest must not resume with memory that belongs to the old layers. Or
+  /// the VM is off, and its guest has not rebooted yet.
   private void completeRestart(LiveGroup group, Steps steps, Reverted it) throws IOException {
     List<NewLayer> left = new ArrayList<>();
     for (NewLayer layer : group.layersLeft()) {
@@ -285,14 +286,14 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         left.add(layer);
       }
     }
-    try (Runner runner = runners.connect(it.vm)) {
+    try (Runner runner = connector.connect(it.vm)) {
       if (runner.vm().state() == VmState.OFF) {
         if (!holdsAnything(group)) {
           List<NewLayer> layers = group.layersLeft();
           if (group.isMeant()) {
             start(runner.vm(), layers);
           } else {
-            later.leave(steps.site(), steps.family(), it);
+            restartLater.leave(steps.site(), steps.family(), it);
             runner.vm().moved(layers);
           }
         }
@@ -301,7 +302,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
           runner.vm().standOn(left);
         }
         if (runner.vm().state() == VmState.PAUSED) {
-          later.leave(steps.site(), steps.family(), it);
+          restartLater.leave(steps.site(), steps.family(), it);
         }
       } else if (!left.isEmpty()) {
         runner.vm().restartOn(left);
@@ -315,7 +316,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     }
   }
 
-  /// A VM that does not start stays off, with its new disks.
+  /// Starts the VM on these layers. If the start fails, it stays off and its definition names them.
   static void start(RunningVm vm, List<NewLayer> layers) throws VmException {
     try {
       vm.restartOn(layers);
@@ -331,7 +332,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     for (LiveGroup.Member member : group.members()) {
       Path next = member.file(context, member.next());
       if (!Files.exists(next)) {
-        // The disk was dealt with, and its layer was merged since.
+        // The disk has been completed, and its layer merged since.
         return true;
       }
       try (Qcow2Layer layer = LayerFiles.openToLook(next)) {

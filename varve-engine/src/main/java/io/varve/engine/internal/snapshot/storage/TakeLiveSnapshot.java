@@ -43,17 +43,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/// Takes storage snapshots of disks that a VM has open, all at one instant. The next overlays are
-/// complete and durable before the VM writes into them: from then on the snapshots exist. Most of
-/// what it has written is durable by then too, unless it flushes that while its guest goes on. What
-/// is kept beside the disks is whole before the headers of the old layers name the snapshots: see
+/// Atomically takes storage snapshots of disks that a VM has open. The new overlays are complete
+/// and durable before the VM switches to them, and the snapshots exist from that moment. Most of
+/// the VM's earlier writes are durable by then too, unless it flushes them while its guest runs.
+/// The VM state is complete before the headers of the old layers name the snapshots: see
 /// [io.varve.engine.internal.state.StateFolder].
 ///
-/// An answer of the VM may be lost, so recovery never repeats the order: see [LiveSwitch].
+/// The VM's reply may be lost, so recovery never repeats the request: see [LiveSwitch].
 public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.Taken> {
-  /// @param group all disks, as [LiveGroup] has them
-  /// @param state what is kept beside them; null for nothing, and where an older Varve began the
-  ///   operation
+  /// @param group all disks of the operation, encoded by [LiveGroup]
+  /// @param state the ID of the VM state; null if there is none, or if an earlier release started
+  ///   the operation
   record Taken(
       UUID disk,
       UUID layer,
@@ -69,14 +69,14 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       boolean quiesce,
       boolean memory,
       @Nullable String remark) {
-    /// The same as of a disk at rest.
-    private TakeSnapshot.Taken atRest() {
+    /// The equivalent record for an offline disk.
+    private TakeSnapshot.Taken toOffline() {
       return new TakeSnapshot.Taken(
           disk, layer, next, snapshot, name, automatic, when, group, remark, null);
     }
   }
 
-  /// A disk that is about to get another layer.
+  /// A disk that has been checked and is about to switch to a new layer.
   private record Ready(
       Runner writer,
       LiveDisk disk,
@@ -90,23 +90,24 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     }
   }
 
-  /// L2 tables that an overlay has from the start, so that the guest's next write need not wait for
-  /// one. Each stands for 256 MiB of the disk or more.
+  /// The number of L2 tables that are preallocated in an overlay, so that the guest's next write
+  /// does not wait for an allocation. Each maps at least 256 MiB of the disk.
   private static final int TABLES = 8;
 
-  private final TakeSnapshot atRest;
-  private final VmConnector runners;
+  private final TakeSnapshot offline;
+  private final VmConnector connector;
 
   public TakeLiveSnapshot(
-      Context context, Journal journal, TakeSnapshot atRest, VmConnector runners) {
+      Context context, Journal journal, TakeSnapshot offline, VmConnector connector) {
     super("snapshot-live", Taken.class, context, journal);
-    this.atRest = atRest;
-    this.runners = runners;
+    this.offline = offline;
+    this.connector = connector;
   }
 
-  /// Takes them, under the locks of all families; the name is free on each disk.
+  /// Takes the snapshots. The caller holds the locks of all families, and the name is unused on
+  /// every disk.
   ///
-  /// @param whole true if these are all disks of the VM that lie in pools
+  /// @param whole true if these are all of the VM's disks that are stored in pools
   public SwitchOutcome take(
       Runner runner,
       List<LiveDisk> disks,
@@ -115,17 +116,17 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       boolean whole,
       PendingRemark remark)
       throws IOException {
-    Switcher switcher = (layers, order) -> runner.vm().switchTo(layers, order);
+    Switcher switcher = (layers, request) -> runner.vm().switchTo(layers, request);
     return take(runner, ready(runner, disks), switcher, name, spec, whole, false, remark);
   }
 
-  /// Switches all disks, which come in the order of the operation.
+  /// Switches all disks. The layers are in the same order as the operation's disks.
   private interface Switcher {
-    SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws IOException;
+    SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws IOException;
   }
 
-  /// Takes the snapshot of a whole VM that has served disks beside its files. Each writer's disks
-  /// are a [LiveGroup] of their own. The VM state belongs to the served ones, which switch last.
+  /// Takes a snapshot of a whole VM that has both served disks and file disks. Each writer's disks
+  /// form a separate [LiveGroup]. The VM state belongs to the served disks, which switch last.
   public SwitchOutcome takeMixed(
       Runner guest,
       List<LiveDisk> files,
@@ -137,24 +138,24 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       throws IOException {
     List<Ready> ready = new ArrayList<>(ready(server, served));
     ready.addAll(ready(guest, files));
-    GuestSwitch both = GuestSwitch.of(runners, server, guest);
+    GuestSwitch both = GuestSwitch.of(connector, server, guest);
     Switcher switcher =
-        (layers, order) ->
+        (layers, request) ->
             both.run(
                 layers.subList(0, served.size()),
                 layers.subList(served.size(), layers.size()),
-                order);
+                request);
     return take(guest, ready, switcher, name, spec, true, false, remark);
   }
 
-  /// Takes one of a single disk of a VM.
+  /// Takes a snapshot of a single disk of a VM.
   ///
-  /// @param automatic Varve needs it for something else
+  /// @param automatic true if Varve takes it as part of another operation
   public void takeOne(
       Runner runner, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
       throws IOException {
     List<Ready> ready = ready(runner, List.of(disk));
-    Switcher switcher = (layers, order) -> runner.vm().switchTo(layers, order);
+    Switcher switcher = (layers, request) -> runner.vm().switchTo(layers, request);
     take(runner, ready, switcher, name, VmSnapshotSpec.PLAIN, false, automatic, remark);
   }
 
@@ -169,14 +170,15 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       PendingRemark remark)
       throws IOException {
     List<LiveDisk> disks = ready.stream().map(Ready::disk).toList();
-    // Of such a snapshot there is nothing to note but that the server had the disk open.
+    // An automatic snapshot of a served disk needs no VM state: it would record only that the
+    // server had the disk open.
     UUID state = automatic && runner.isServer() ? null : context.newId();
     List<Taken> all = taken(ready, name, spec, state, automatic, remark);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
       parts.add(part(ready.get(i).site(), disks.get(i).found().disk().family(), all.get(i)));
     }
-    List<VmStateWriter> kept = new ArrayList<>();
+    List<VmStateWriter> stateWriter = new ArrayList<>();
     List<SwitchOutcome> outcome = new ArrayList<>();
     runAll(
         this,
@@ -184,7 +186,8 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         first -> {
           first.onFailure(runner::close);
           if (state != null) {
-            first.step("state", () -> kept.add(begin(state, runner, disks, all, spec, whole)));
+            first.step(
+                "state", () -> stateWriter.add(begin(state, runner, disks, all, spec, whole)));
           }
           first
               .step("overlay", () -> overlays(ready, all))
@@ -192,10 +195,10 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
               .step(
                   "switch",
                   () -> {
-                    Path memory = spec.memory() ? kept.getFirst().memory() : null;
-                    SwitchOrder order =
+                    Path memory = spec.memory() ? stateWriter.getFirst().memory() : null;
+                    SwitchOrder request =
                         new SwitchOrder(spec.quiesce(), memory, spec.freezeTimeout());
-                    outcome.add(switcher.switchTo(layers(ready), order));
+                    outcome.add(switcher.switchTo(layers(ready), request));
                   })
               .step(null, () -> decide(new LiveGroup(context, first), all));
           if (state != null) {
@@ -203,14 +206,15 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                 .step(
                     "seal",
                     () ->
-                        kept.getFirst()
+                        stateWriter
+                            .getFirst()
                             .seal(
                                 VmStateWriter.reached(outcome.getFirst()),
                                 whole ? runner.vm()::files : List::of))
-                .step("complete", () -> kept.getFirst().complete());
+                .step("complete", () -> stateWriter.getFirst().complete());
           }
         });
-    return state == null ? outcome.getFirst() : kept.getFirst().with(outcome.getFirst());
+    return state == null ? outcome.getFirst() : stateWriter.getFirst().with(outcome.getFirst());
   }
 
   private static void decide(LiveGroup first, List<Taken> all) throws IOException {
@@ -220,33 +224,35 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     }
   }
 
-  /// The caller's thread alone asks the books and the VM, and draws ids.
+  /// Prepares the disks concurrently. Only the calling thread reads the metadata, queries the VM
+  /// and generates IDs.
   private List<Ready> ready(Runner runner, List<LiveDisk> disks) throws IOException {
     List<LayerRow> active = new ArrayList<>();
     List<UUID> next = disks.stream().map(_ -> context.newId()).toList();
     for (LiveDisk disk : disks) {
       disk.requireShallow(context, runner);
       active.add(Layers.active(context, disk.found().disk()));
-      ServedBitmaps.warnIfLost(context, runners, disk.found(), active.getLast());
+      ServedBitmaps.warnIfLost(context, connector, disk.found(), active.getLast());
     }
     int tables = runner.vm().flushesBehind() ? 0 : TABLES;
     return Together.map(
-        places(disks), i -> ready(runner, disks.get(i), active.get(i), next.get(i), tables));
+        indexes(disks), i -> ready(runner, disks.get(i), active.get(i), next.get(i), tables));
   }
 
-  private static List<Integer> places(List<?> list) {
+  private static List<Integer> indexes(List<?> list) {
     return IntStream.range(0, list.size()).boxed().toList();
   }
 
-  /// @param most tables that the overlay gets
-  private Ready ready(Runner writer, LiveDisk disk, LayerRow active, UUID next, int most)
+  /// @param maxTables the maximum number of L2 tables to preallocate in the overlay
+  private Ready ready(Runner writer, LiveDisk disk, LayerRow active, UUID next, int maxTables)
       throws IOException {
     PoolSite site = disk.found().site();
     Standing standing = Standing.of(context, site, active);
     try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
-      List<Integer> tables = most == 0 ? List.of() : FirstTables.of(layer.storage(), most);
+      List<Integer> tables =
+          maxTables == 0 ? List.of() : FirstTables.of(layer.storage(), maxTables);
       return new Ready(writer, disk, active, standing, layer.info(), tables, next);
     }
   }
@@ -323,10 +329,10 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         disks.getFirst().open().file());
   }
 
-  /// Those of a folder share its flush, and the store writes them side by side.
+  /// Creates the overlays concurrently. Those in the same folder share one flush of that folder.
   private static void overlays(List<Ready> ready, List<Taken> all) throws IOException {
     List<Fence.Action> overlays =
-        places(ready).stream()
+        indexes(ready).stream()
             .map(i -> Fence.inheriting(() -> overlay(ready.get(i), all.get(i))))
             .toList();
     Together.each(overlays, Fence.Action::run);
@@ -336,7 +342,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   private static void overlay(Ready it, Taken taken) throws IOException {
     Path file = it.site().file(PoolSite.fileName(it.next));
     Qcow2CreateOptions options =
-        TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.atRest());
+        TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.toOffline());
     Fence fence = Fence.of(it.site(), it.active.family());
     PoolAccess.requireFreezable(it.site().file(it.active));
     LayerFiles.make(fence, file, options.withTables(it.tables), it.site().file(it.active), null);
@@ -351,7 +357,8 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         .toList();
   }
 
-  /// So that the VM need not wait for it when it switches. Needs no lock, and no word to the VM.
+  /// Flushes the old layers in advance, so that the VM does not wait for that during the switch.
+  /// This needs neither a lock nor a request to the VM.
   private static void flushAhead(List<Ready> ready, VmSnapshotSpec spec) throws IOException {
     // A hypervisor also flushes served disks when it pauses the guest.
     if (!spec.memory() && ready.stream().allMatch(each -> each.writer.vm().flushesBehind())) {
@@ -380,38 +387,38 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
               LiveSwitch.requireLeft(next);
               LayerFiles.undo(steps.fence(), next);
             })
-        .onRollback(null, () -> group.letGo(runners, next, thaw))
+        .onRollback(null, () -> group.letGo(connector, next, thaw))
         .commitPoint(() -> {
-          if (steps.crashed() && !group.isServed(runners)) {
+          if (steps.crashed() && !group.isServed(connector)) {
             group.reconsider(() -> happened(group, thaw));
           }
           return group.switched(() -> happened(group, thaw))
-              && !group.staysOnOldLayer(steps.site(), runners);
+              && !group.staysOnOldLayer(steps.site(), connector);
         });
     Path old = steps.file(it.layer);
     if (steps.recovering()) {
       steps
-          .step(null, () -> group.letGo(runners, null, thaw))
-          .step(null, () -> group.follow(runners))
+          .step(null, () -> group.letGo(connector, null, thaw))
+          .step(null, () -> group.follow(connector))
           .step(null, () -> group.completeState(it.state))
-          .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.atRest()::label))
-          // The operation may have died between the new mode and its flush.
+          .step("freeze", () -> LayerFiles.relabel(old, it.layer, it.toOffline()::label))
+          // The operation may have crashed between changing the file's mode and flushing it.
           .step(null, () -> LayerFiles.freeze(old));
-      atRest.end(steps, it.atRest(), () -> NewImage.of(next).size());
+      offline.end(steps, it.toOffline(), () -> NewImage.of(next).size());
     } else {
       AtomicLong size = new AtomicLong();
       steps.parallelStep(
-          "freeze", () -> size.set(LayerFreezer.freeze(old, it.layer, it.atRest()::label)));
-      atRest.end(steps, it.atRest(), size::get);
+          "freeze", () -> size.set(LayerFreezer.freeze(old, it.layer, it.toOffline()::label)));
+      offline.end(steps, it.toOffline(), size::get);
     }
   }
 
   private boolean happened(LiveGroup group, boolean thaw) throws IOException {
-    if (new LiveSwitch(context, group).happened(runners)) {
+    if (new LiveSwitch(context, group).happened(connector)) {
       group.replayOldLayers();
       return true;
     }
-    group.letAllGo(runners, thaw);
+    group.letAllGo(connector, thaw);
     return false;
   }
 }

@@ -226,7 +226,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
     long get() throws IOException;
   }
 
-  /// The last steps, once the header of the old layer names the snapshot.
+  /// Adds the final steps, which run once the old layer's header names the snapshot.
   Steps end(Steps steps, Taken it, Size ofDisk) {
     return steps
         .step("protect", () -> LayerFiles.protect(steps.file(it.layer)))

@@ -33,11 +33,11 @@ public final class UndeleteSnapshot extends StepListOperation<UndeleteSnapshot.B
 
   @Override
   protected void list(Steps steps, Back it) {
-    UnaryOperator<VarveIdentity> back =
+    UnaryOperator<VarveIdentity> restore =
         own -> own.undeleted().asSnapshot(it.name, it.snapshot, own.frozenEpochMillis());
     steps
-        .commitPoint(() -> steps.hasIdentity(it.layer, back))
-        .relabel("mark", it.layer, back)
+        .commitPoint(() -> steps.hasIdentity(it.layer, restore))
+        .relabel("mark", it.layer, restore)
         .commit(tx -> named(tx, it.layer, it.snapshot, it.name));
   }
 
