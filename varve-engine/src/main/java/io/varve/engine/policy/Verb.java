@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.policy;
 
-/// The operations that a pool's capability rule decides about.
+/// The operations that are subject to a pool's capability rule.
 public enum Verb {
   STORAGE_SNAPSHOT("storage snapshot"),
   COMPUTE_SNAPSHOT("compute snapshot"),

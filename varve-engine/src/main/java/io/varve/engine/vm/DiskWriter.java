@@ -45,7 +45,7 @@ public interface DiskWriter extends AutoCloseable {
   /// current file, and is not rewritten. Memory, if requested, is saved at the same instant.
   ///
   /// The guest's file systems are thawed when this returns or throws.
-  SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException;
+  SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws VmException;
 
   /// Reloads a disk's backing chain, which closes deleted files. Returns false, with no effect, if
   /// that needs a new active layer.

@@ -7,7 +7,7 @@ import java.time.Duration;
 ///
 /// Every call has a time limit, even if the guest is waiting for a disk. Not thread-safe.
 public interface Freeze {
-  /// Freezes them and returns how many there are.
+  /// Freezes the file systems, and returns their number.
   ///
   /// @throws VmException if the guest refuses or times out; it may still freeze them later
   int begin() throws VmException;
@@ -20,7 +20,7 @@ public interface Freeze {
   /// How long the disks may still take to switch.
   Duration left();
 
-  /// Thaws them. False if the guest has not confirmed that.
+  /// Thaws the file systems. Returns false if the guest has not confirmed that.
   boolean end();
 
   /// True if [#end] found that the freeze had not held. Windows ends a freeze after ten seconds.

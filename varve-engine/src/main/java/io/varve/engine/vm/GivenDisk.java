@@ -11,8 +11,8 @@ import java.util.UUID;
 ///
 /// @param name the export name
 /// @param socket the server's NBD socket, or the disk's vhost-user socket
-/// @param files the files that a VM may have open directly instead: the active layer, then its
-///   backing files
+/// @param files the files that a VM may have open directly instead: the active layer, then the
+///   backing files that belong to the disk
 public record GivenDisk(String name, Path socket, List<Path> files) {
   /// How long a VM waits for a server to restart.
   public static final int PATIENCE_SECONDS = 3600;

@@ -26,8 +26,8 @@ public interface GuestControl {
     return true;
   }
 
-  /// True if requests to [#served] disks alone have paused it, and not for lack of space. [#resume]
-  /// repeats them.
+  /// True if it was paused only by failed requests to [#served] disks, for a reason other than lack
+  /// of space. [#resume] retries them.
   default boolean isPausedByServer() throws VmException {
     return false;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
-/// Where a guest is, as far as a live migration is concerned.
+/// The state of a guest with respect to live migration.
 public enum GuestPhase {
   /// Its hypervisor has no process for it.
   OFF,

@@ -9,7 +9,7 @@ import java.util.List;
 /// During a request the guest is paused, and the hypervisor responds to no other client. A request
 /// completes even if its caller dies; [#settle] waits for that.
 ///
-/// Failures and threads are as in [RunningVm].
+/// Failures and threads are as in [DiskWriter].
 public interface InsideSnapshots {
   /// Takes a snapshot of all disks at the same instant. After a failure, some disks may have it.
   ///
@@ -17,10 +17,10 @@ public interface InsideSnapshots {
   /// @param quiesce the guest agent flushes and freezes the file systems during the snapshot
   SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException;
 
-  /// As above, with the freeze and its timeout as in `order`, which has no memory file.
-  default SwitchOutcome take(List<VmDisk> disks, String name, SwitchOrder order)
+  /// As above, with the freeze and its timeout as in `request`, which has no memory file.
+  default SwitchOutcome take(List<VmDisk> disks, String name, SwitchOrder request)
       throws VmException {
-    return take(disks, name, order.quiesce());
+    return take(disks, name, request.quiesce());
   }
 
   /// As [#take], with the guest's memory, which goes into the first disk's image.

@@ -5,6 +5,6 @@ import java.nio.file.Path;
 
 /// Guest memory that was saved to [SwitchOrder#memory()].
 ///
-/// @param program what [RunningVm#program()] was then
-/// @param definition what [RunningVm#definition()] was then
+/// @param program the value of [RunningVm#program()] when it was saved
+/// @param definition the value of [RunningVm#definition()] when it was saved
 public record SavedMemory(Path file, String program, String definition) {}

@@ -29,7 +29,7 @@ public record ServedDisk(String device, String name, Path socket, boolean writab
     return !nbdSocket().equals(socket);
   }
 
-  /// The NBD socket of its server, which identifies that for either protocol.
+  /// The NBD socket of its server, which identifies the server for either protocol.
   public Path nbdSocket() {
     VhostSockets.Served vhost = VhostSockets.parse(socket);
     return vhost != null && vhost.address().toString().equals(name) ? vhost.nbdSocket() : socket;
@@ -40,7 +40,7 @@ public record ServedDisk(String device, String name, Path socket, boolean writab
     return isVhost() ? VhostSockets.path(nbdSocket, DiskAddress.parse(name)) : nbdSocket;
   }
 
-  /// What it is, for a message.
+  /// A description for messages.
   public String source() {
     return isVhost()
         ? "vhost-user disk " + socket

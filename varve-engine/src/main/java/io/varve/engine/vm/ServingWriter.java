@@ -50,11 +50,11 @@ public interface ServingWriter extends DiskWriter {
   }
 
   @Override
-  default SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
-    if (order.memory() != null) {
+  default SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws VmException {
+    if (request.memory() != null) {
       throw noGuest("save its memory", "Omit --memory.");
     }
-    if (order.quiesce()) {
+    if (request.quiesce()) {
       throw noGuest("reach its guest agent", "Omit --quiesce.");
     }
     return new SwitchOutcome(0, false, switchLayers(layers), List.of());

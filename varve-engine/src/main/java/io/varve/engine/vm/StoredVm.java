@@ -43,7 +43,7 @@ public interface StoredVm {
         "Start it with the options that varve attach prints.");
   }
 
-  /// The settings and features that [#take] would cost the disk, a phrase each.
+  /// The settings and features that the disk would lose through [#take], one phrase each.
   default List<String> losses(GivenDisk disk) throws VmException {
     return List.of();
   }
@@ -89,8 +89,8 @@ public interface StoredVm {
     throw new VmException("Varve cannot start a temporary VM of this kind", "");
   }
 
-  /// The group by which the VM's process can be let in to a private file of this owner; null if it
-  /// needs none, or is unknown.
+  /// The group through which the VM's process can be granted access to a private file of this
+  /// owner; null if it needs none, or is unknown.
   default @Nullable String groupFor(int owner) throws VmException {
     return null;
   }

@@ -20,7 +20,7 @@ public record SwitchOrder(
     @Nullable Step whilePaused) {
   public static final SwitchOrder PLAIN = new SwitchOrder(false, null);
 
-  /// Work of another writer that belongs to the same instant.
+  /// An action of another writer that must be atomic with the switch.
   @FunctionalInterface
   public interface Step {
     void run() throws VmException;

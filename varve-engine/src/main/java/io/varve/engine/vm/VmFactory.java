@@ -43,7 +43,7 @@ public interface VmFactory {
   /// Undoes what [#definePausing] has added to the stored definition.
   void resetErrorPolicy(NewVm vm) throws VmException;
 
-  /// Repeats the failed requests of a guest that a disk error has paused. Does nothing otherwise.
+  /// Retries the failed requests of a guest that a disk error has paused. Does nothing otherwise.
   void resumeAfterDiskError() throws VmException;
 
   /// Lets the VM's process, and no other unprivileged user, connect to a socket.

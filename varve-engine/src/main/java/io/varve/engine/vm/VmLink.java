@@ -12,8 +12,8 @@ public interface VmLink {
   /// Connects to a VM.
   ///
   /// @param where the address without scheme and colon: a socket, the name of a domain
-  /// @throws VmGoneException if no such VM runs, and nothing is known of its disks
-  /// @throws VmException if it cannot be reached although it may run
+  /// @throws VmGoneException if no such VM is running, and its disks are unknown
+  /// @throws VmException if it cannot be reached but may be running
   RunningVm connect(String where) throws VmException;
 
   /// Returns the address of another VM on the same hypervisor: that of its definition, or of the
@@ -46,7 +46,8 @@ public interface VmLink {
         "Varve cannot create VMs of kind '" + scheme() + "'", "Start the VM yourself.");
   }
 
-  /// Derives the addresses (`scheme:where`) of a VM from the process that has a disk open. For
-  /// messages only; empty if in doubt.
+  /// Derives the addresses (`scheme:where`) of a VM from the process that has a disk open. They are
+  /// only candidates, which appear in messages and are probed to find the VM of a served disk.
+  /// Empty if in doubt.
   List<String> addressesOf(long process);
 }

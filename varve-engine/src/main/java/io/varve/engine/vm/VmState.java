@@ -8,6 +8,6 @@ public enum VmState {
   PAUSED,
   /// It was started to resume from saved memory, and has not loaded it yet: see [RunningVm#goOn].
   WAITING,
-  /// It does not run; its disks are those of its stored definition.
+  /// It is not running; its disks are those of its stored definition.
   OFF
 }

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What it takes to move the disks of a VM to other files: its hypervisor's view of them, the
-/// snapshots that the hypervisor manages itself, and its block copy.
+/// The operations needed to move the disks of a VM to other files: its hypervisor's view of them,
+/// the snapshots that the hypervisor manages itself, and its block copy.
 public interface VmStorage {
   /// A device with a local file.
   ///
@@ -88,7 +88,7 @@ public interface VmStorage {
   /// @param pivot the running VM and its stored definition use the target from now on
   void endCopy(String device, boolean pivot) throws VmException;
 
-  /// Makes the host's security policy forget the files that the VM has closed. The VM must have no
+  /// Removes the files that the VM has closed from the host's security policy. The VM must have no
   /// block copy.
   default void pruneAccessRules() throws VmException {}
 }

@@ -32,7 +32,7 @@ public final class AttachmentGuard {
     this.owners = new OwnerRows(context, rows);
   }
 
-  /// For every operation that changes a disk.
+  /// Checks that this host may change a disk. Every operation that changes one calls it.
   ///
   /// @throws BusyException if another host owns it, or its file is migrating
   public void requireThisHost(Resolver.Found disk) {
@@ -43,23 +43,26 @@ public final class AttachmentGuard {
     owners.requireChangeable(disk);
   }
 
-  /// For an operation that changes a disk's content or size, or deletes it.
+  /// Checks that a disk is not attached, before an operation changes its content or size, or
+  /// deletes it.
   ///
   /// @throws ImageInUseException if its server has it open
-  /// @throws BusyException if a guest is waiting for it, or another host has it
+  /// @throws BusyException if a guest is waiting to reconnect to it, or it is attached on another
+  ///   host
   public void requireUnattached(Resolver.Found disk) throws IOException {
     Attachment row = settled(disk);
     if (row != null) {
       Path active = disk.site().file(Layers.active(context, disk.disk()));
       FileStorage.open(active, FileAccess.READ_ONLY, LockMode.SHARED_READER).close();
-      // The server may have closed the disk behind its last client in between.
+      // The last client may have disconnected meanwhile, and the server closed the disk.
       if (settled(disk) != null) {
         throw AttachmentErrors.awaited(row);
       }
     }
   }
 
-  /// Clients ask for a disk by name whenever they connect.
+  /// Checks that no client depends on a disk's name. Clients request the disk by name each time
+  /// they connect.
   ///
   /// @throws BusyException if it is attached
   public void requireNameUnused(Resolver.Found disk) throws IOException {

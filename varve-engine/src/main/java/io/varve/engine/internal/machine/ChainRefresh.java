@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps VMs in step with jobs that change a backing chain.
+/// Updates VMs and their definitions when a job changes a backing chain.
 public final class ChainRefresh {
   /// A larger active layer is frozen first, so that libvirt copies an empty one.
   public static final long LARGEST_COPY = 64L << 20;
@@ -23,12 +23,12 @@ public final class ChainRefresh {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
   private final Context context;
-  private final VmConnector runners;
+  private final VmConnector connector;
   private final Definitions definitions;
 
-  public ChainRefresh(Context context, VmConnector runners, Definitions definitions) {
+  public ChainRefresh(Context context, VmConnector connector, Definitions definitions) {
     this.context = context;
-    this.runners = runners;
+    this.connector = connector;
     this.definitions = definitions;
   }
 
@@ -49,8 +49,8 @@ public final class ChainRefresh {
     // A VM may have been saved while the job ran.
     definitions.dropBackingFiles(site, family);
     if (site.virtual()
-        && (!runners.writers().rows().local(site.row().id()).isEmpty()
-            || !runners.registry().all().isEmpty())) {
+        && (!connector.writers().rows().local(site.row().id()).isEmpty()
+            || !connector.registry().all().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
           refresh(site, disk);
@@ -79,7 +79,7 @@ public final class ChainRefresh {
     if (!Files.exists(file) || !ImageUse.of(file).written()) {
       return;
     }
-    try (Runner runner = runners.of(file)) {
+    try (Runner runner = connector.of(file)) {
       VmDisk open = runner == null ? null : VmConnector.disk(runner, file).orElse(null);
       if (runner != null && open != null) {
         runner.vm().lookAgain(open, baseOf(active));

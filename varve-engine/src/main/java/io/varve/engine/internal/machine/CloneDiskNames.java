@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
-/// Names the disks of a VM that is made from another one.
+/// Derives the disk names of a VM clone from those of the original.
 public final class CloneDiskNames {
   private CloneDiskNames() {}
 

@@ -32,26 +32,26 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps VMs that are not running able to start. Their stored definitions and managed saves name
-/// the active layer of each disk and no backing file, and a disk does not change under saved
-/// memory.
+/// Ensures that stopped VMs can still start. It maintains two invariants: their stored definitions
+/// and managed saves name the active layer of each disk and no backing file, and a disk does not
+/// change while saved memory depends on it.
 ///
-/// A VM that had one of the disks and cannot be reached makes these methods fail, unless that disk
-/// is open for writing: its VM is running then.
+/// These methods fail if a VM that had one of the disks is unreachable, unless that disk is open
+/// for writing, which means that its VM is running.
 public final class Definitions {
   private final Context context;
-  private final VmConnector runners;
+  private final VmConnector connector;
   private final OwnFiles files;
 
-  public Definitions(Context context, VmConnector runners) {
+  public Definitions(Context context, VmConnector connector) {
     this.context = context;
-    this.runners = runners;
+    this.connector = connector;
     this.files = new OwnFiles(context);
   }
 
   /// See [MigrationGuard#requireNotMigrating].
   public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
-    new MigrationGuard(context, runners).requireNotMigrating(disks);
+    new MigrationGuard(context, connector).requireNotMigrating(disks);
   }
 
   private interface Visitor {
@@ -95,7 +95,7 @@ public final class Definitions {
     }
   }
 
-  /// @param what would change under the saved guest
+  /// @param the data that the saved memory depends on, for the message
   public static RefusedException refusal(String vm, ManagedSave saved, String what) {
     return new RefusedException(
         ProblemCode.VM_RUNS,
@@ -116,14 +116,15 @@ public final class Definitions {
     }
     for (ServedDisk each : vm.served()) {
       if ((each.name().equals(disk.address()) || each.name().equals(disk.disk().name()))
-          && (runners.writers().homeServer() == null || runners.writers().serverOf(each) != null)) {
+          && (connector.writers().homeServer() == null
+              || connector.writers().serverOf(each) != null)) {
         return true;
       }
     }
     return false;
   }
 
-  /// Points the VMs at the new active layers of those disks that have one.
+  /// Points the VMs at the new active layers of the disks whose active layer was replaced.
   ///
   /// @param disks as they were before the operation
   /// @throws StoreException if a VM could not be updated; the others were
@@ -141,13 +142,13 @@ public final class Definitions {
 
   /// Points the VMs at a disk's active layer, which another host may have replaced.
   ///
-  /// @param before the disk as it was last seen, if it was
+  /// @param before the last known state of the disk; null if there is none
   public void catchUp(Resolver.Found disk, Resolver.@Nullable Found before) throws IOException {
     followAll(List.of(before == null ? disk : before));
   }
 
   private void followAll(List<Resolver.Found> moved) throws IOException {
-    List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : runners.registry().all();
+    List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : connector.registry().all();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
     for (VmRegistry.Entry entry : entries) {
@@ -182,7 +183,8 @@ public final class Definitions {
                 ? device.file().equals(disk.site().file(PoolSite.fileName(previous)))
                 : named.id().equals(previous);
         LayerRow active = active(disk);
-        // An older layer was missed by an earlier update. Saved memory may not fit the disk since.
+        // An earlier update was missed, so the VM still names an older layer. A managed save is not
+        // updated then, because its memory may no longer match the disk.
         boolean missed =
             named != null
                 && named.disk().equals(disk.disk().id())
@@ -217,7 +219,8 @@ public final class Definitions {
     }
   }
 
-  /// The same for all disks of reachable VMs that have a managed save.
+  /// Removes the backing files of all disks from the definitions of reachable VMs that have a
+  /// managed save.
   ///
   /// @throws BusyException if one could not be updated; the others were
   public void repairManagedSaves() throws IOException {
@@ -255,24 +258,24 @@ public final class Definitions {
     }
   }
 
-  /// A VM whose disks are served names no files, unless it has also other disks.
+  /// A VM with served disks names layer files only if it also has disks that are not served.
   private static boolean mayNameFiles(VmRegistry.Entry entry, List<Resolver.Found> idle) {
     return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
   }
 
   private List<VmRegistry.Entry> defined() throws IOException {
-    return runners.registry().all().stream().filter(VmRegistry.Entry::hasDefinition).toList();
+    return connector.registry().all().stream().filter(VmRegistry.Entry::hasDefinition).toList();
   }
 
   private boolean had(VmRegistry.Entry entry, List<Resolver.Found> disks) {
-    return disks.stream().anyMatch(disk -> runners.registry().had(entry, disk.disk().id()));
+    return disks.stream().anyMatch(disk -> connector.registry().had(entry, disk.disk().id()));
   }
 
-  /// @param idle the disks for whose sake the VM must be reachable
+  /// @param idle an unreachable VM is an error if it had one of these disks
   private void visit(VmRegistry.Entry entry, List<Resolver.Found> idle, Visitor visitor)
       throws IOException {
     boolean reached = false;
-    try (Runner vm = runners.connectGuest(entry.name())) {
+    try (Runner vm = connector.connectGuest(entry.name())) {
       reached = true;
       visitor.visit(vm);
     } catch (VmGoneException _) {
@@ -289,7 +292,7 @@ public final class Definitions {
     }
   }
 
-  /// Those that no program has open for writing.
+  /// Returns the disks that no process has open for writing.
   private List<Resolver.Found> idle(List<Resolver.Found> disks) throws IOException {
     List<Resolver.Found> idle = new ArrayList<>();
     for (Resolver.Found disk : disks) {

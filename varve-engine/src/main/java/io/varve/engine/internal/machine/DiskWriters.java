@@ -33,8 +33,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the servers of this host: those that attachments name, and that of this home. A server
-/// that runs in this process is called directly. Thread-safe.
+/// Finds the servers of this host: those recorded in attachments, and this home's own server. A
+/// server that runs in this process is called directly. Thread-safe.
 public final class DiskWriters {
   /// The file in the home that holds its server's address. It may outlive the server.
   private static final String ADDRESS_FILE = "server";
@@ -47,7 +47,7 @@ public final class DiskWriters {
     this(context, new ConcurrentHashMap<>());
   }
 
-  /// The same servers for another context.
+  /// Returns an instance for another context that shares the registered servers.
   public DiskWriters with(Context other) {
     return new DiskWriters(other, registered);
   }
@@ -82,7 +82,7 @@ public final class DiskWriters {
     }
   }
 
-  /// @param address null deletes the file, unless a migration still needs it
+  /// @param address null deletes the address file, unless a pool migration still needs it
   public void announce(@Nullable String address) throws IOException {
     if (address != null) {
       AtomicFile.of(addressFile()).write(address + "\n");
@@ -158,7 +158,7 @@ public final class DiskWriters {
         .at(ServerAddress.socket(address));
   }
 
-  /// True if nobody listens at the address. A server that does not answer is not gone.
+  /// True if no process listens at the address. A server that is merely unresponsive is not gone.
   public boolean isGone(String address) {
     try {
       connect(address).status();
@@ -168,8 +168,8 @@ public final class DiskWriters {
     }
   }
 
-  /// Asks the servers that may have disks of a pool. Each answers only after it has closed the
-  /// disks that its clients have left. Those that do not answer are left out.
+  /// Queries the servers that may have disks of a pool open. Each responds only after it has closed
+  /// the disks whose clients have disconnected. Unresponsive servers are omitted.
   public List<ServingWriter.Status> statuses(UUID pool) throws IOException {
     return statuses(servers(pool));
   }

@@ -150,7 +150,7 @@ public final class GivenDisks {
     }
   }
 
-  /// The VM's own program, also where the server is asked for its disks.
+  /// Connects to the VM's hypervisor, even if requests for its disks go to the server.
   private Runner connect(String vm) throws IOException {
     VmRegistry.Entry entry = connector.registry().find(vm).orElse(null);
     if (entry == null) {
@@ -159,7 +159,7 @@ public final class GivenDisks {
     return connector.connectGuest(vm);
   }
 
-  /// A name that is not in the list may be a domain of libvirt, or a typing error.
+  /// An unregistered name may be a libvirt domain, or a typing error.
   private static Runner connectDomain(String vm) throws VmException {
     try {
       return VmConnector.connect(new VmRegistry.Entry(vm, LIBVIRT + vm));

@@ -11,16 +11,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// The address of a VM that has its disks from Varve's own server, as `serve:SOCKET#libvirt:web`.
-/// Which ones is asked of the VM each time; what is to be done with them is told to the server.
+/// The address of a VM whose disks are served by `varve serve`, such as `serve:SOCKET#libvirt:web`.
+/// The hypervisor is queried each time for the list of disks, and requests for those disks go to
+/// the server.
 ///
-/// @param server its address
-/// @param guest the address of the VM's own program
+/// @param server the address of the server
+/// @param guest the address of the VM in its hypervisor
 public record GuestAddress(String server, String guest) {
-  /// No name of a pool has a colon, so that this is no list of disks.
+  /// A pool name cannot contain a colon, so this pattern never matches a list of disks.
   private static final Pattern FORM = Pattern.compile("(serve:[^#]+)#([a-z]+:.+)");
 
-  /// Null for any other address.
+  /// Returns null if the address does not have this form.
   public static @Nullable GuestAddress parse(String address) {
     Matcher parts = FORM.matcher(address);
     return parts.matches() ? new GuestAddress(parts.group(1), parts.group(2)) : null;
@@ -39,7 +40,7 @@ public record GuestAddress(String server, String guest) {
   /// @param disks those that the VM gets from the server
   record Seen(VmState state, List<String> disks) {}
 
-  /// Asks the hypervisor.
+  /// Queries the hypervisor for the VM's state and served disks.
   Seen inspect() throws VmException {
     try (RunningVm vm = VmLinks.connect(guest)) {
       return new Seen(

@@ -25,26 +25,26 @@ import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// A file beside the server's sockets that is not empty while a snapshot may have frozen or paused
-/// a guest. Its lines are the guest's address and its [Duty]s; earlier versions wrote the address
-/// alone, which means [Duty#THAW].
+/// A marker file in the server's socket directory that is non-empty while a snapshot may have
+/// frozen or paused a guest. Its lines are the guest's address and its [Duty]s; earlier versions
+/// wrote the address alone, which means [Duty#THAW].
 ///
-/// The process that works on the guest locks the file. The server discharges the duties in a file
-/// that is not locked. The file is emptied and never deleted, so that all processes lock the same
-/// one.
+/// The process that operates on the guest locks the file. If a file is not locked, the server
+/// performs the recovery actions that it lists. The file is emptied and never deleted, so that all
+/// processes lock the same one.
 ///
-/// The journal cannot do this. The server recovers a disk before it opens it, and a guest needs its
-/// disks in order to thaw or resume.
+/// The journal cannot replace this file: the server recovers a disk before it opens it, and a guest
+/// needs its disks in order to thaw or resume.
 public final class GuestMarker implements Closeable {
   private static final String SUFFIX = ".frozen";
-  private static final Duration BETWEEN_ATTEMPTS = Duration.ofMillis(50);
+  private static final Duration RETRY_INTERVAL = Duration.ofMillis(50);
   private static final int ATTEMPTS = 120;
 
-  /// What the guest needs after an interrupted snapshot. The names are stored.
+  /// A recovery action that the guest needs after an interrupted snapshot. The names are stored.
   enum Duty {
     /// Its hypervisor may still be switching layers or saving memory.
     SETTLE,
-    /// The same, and the guest was running before.
+    /// Like `SETTLE`, and the guest must be resumed because it was running before.
     RESUME,
     THAW
   }
@@ -62,7 +62,8 @@ public final class GuestMarker implements Closeable {
     return vm.socket().resolveSibling(name + SUFFIX);
   }
 
-  /// Waits for a server that is working on the guest. Null if another process keeps the lock.
+  /// Locks the marker, waiting for a server that is recovering the guest. Returns null if another
+  /// process still holds the lock after the last attempt.
   static @Nullable GuestMarker take(GuestAddress vm) throws IOException {
     Path file = file(vm);
     if (Files.notExists(file)) {
@@ -71,7 +72,7 @@ public final class GuestMarker implements Closeable {
     }
     GuestMarker marker = take(file);
     for (int i = 0; marker == null && i < ATTEMPTS; i++) {
-      Pause.REAL.pause(BETWEEN_ATTEMPTS);
+      Pause.REAL.pause(RETRY_INTERVAL);
       marker = take(file);
     }
     return marker;
@@ -105,7 +106,8 @@ public final class GuestMarker implements Closeable {
     fd.ftruncate(0);
   }
 
-  /// Does what the marker asks for, and clears it. Returns false if the guest has not thawed yet.
+  /// Performs the recorded recovery actions, and clears the marker. Returns false if the guest has
+  /// not thawed yet.
   boolean discharge(RunningVm guest) throws IOException {
     if (!isSet()) {
       return true;
@@ -125,17 +127,16 @@ public final class GuestMarker implements Closeable {
     return true;
   }
 
-  /// Resumes and thaws the guests of interrupted snapshots, as far as they answer. Returns their
-  /// addresses.
+  /// Resumes and thaws the guests of interrupted snapshots that respond. Returns their addresses.
   ///
-  /// @param folder of the server's sockets
+  /// @param folder the server's socket directory
   public static List<String> releaseAll(Path folder) throws IOException {
     List<String> released = new CopyOnWriteArrayList<>();
     List<Path> markers = new ArrayList<>();
     try (var files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
       files.forEach(markers::add);
     }
-    // No guest waits for another one that fails, or does not answer.
+    // In parallel, so that a failing or unresponsive guest does not delay the others.
     Together.each(
         markers,
         file -> {
@@ -155,12 +156,12 @@ public final class GuestMarker implements Closeable {
     }
   }
 
-  /// Takes the monitor before the lock, as a snapshot does.
+  /// Connects to the monitor before it locks the marker, in the same order as a snapshot.
   private static boolean release(Path file, String guest) throws IOException {
     if (!isAbandoned(file)) {
       return false;
     }
-    try (RunningVm vm = reach(guest);
+    try (RunningVm vm = connectOrNull(guest);
         GuestMarker marker = take(file)) {
       if (marker == null || !marker.isSet()) {
         return false;
@@ -182,8 +183,8 @@ public final class GuestMarker implements Closeable {
     }
   }
 
-  /// Null if the VM has ended.
-  private static @Nullable RunningVm reach(String guest) throws VmException {
+  /// Returns null if the VM is no longer running and has no stored definition.
+  private static @Nullable RunningVm connectOrNull(String guest) throws VmException {
     try {
       return VmLinks.connect(guest);
     } catch (VmGoneException _) {

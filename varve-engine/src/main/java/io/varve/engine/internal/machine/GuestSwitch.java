@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A [GuestMarker] records what the guest needs if this process dies.
 public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm guest) {
-  /// For a VM that is reached through its hypervisor.
+  /// Creates the switch for a VM that is registered by its hypervisor's address.
   public static GuestSwitch of(VmConnector connector, Runner server, Runner guest)
       throws IOException {
     String hypervisor = connector.registry().require(guest.name()).address();
@@ -45,9 +45,9 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
 
   /// @param served the layers for the server
   /// @param files the layers for the hypervisor, which switches first
-  public SwitchOutcome run(List<NewLayer> served, List<NewLayer> files, SwitchOrder order)
+  public SwitchOutcome run(List<NewLayer> served, List<NewLayer> files, SwitchOrder request)
       throws VmException {
-    if (order.quiesce() && order.memory() != null) {
+    if (request.quiesce() && request.memory() != null) {
       throw new VmException(
           "a snapshot with memory includes the guest's unwritten data, and needs no frozen file"
               + " systems",
@@ -61,12 +61,12 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
       }
       Set<Duty> duties = EnumSet.noneOf(Duty.class);
       Switch disks = () -> server.switchTo(served, SwitchOrder.PLAIN);
-      if (order.memory() != null || !files.isEmpty()) {
+      if (request.memory() != null || !files.isEmpty()) {
         duties.add(guest.state() == VmState.RUNNING ? Duty.RESUME : Duty.SETTLE);
-        disks = () -> paused(served, files, order.memory());
+        disks = () -> paused(served, files, request.memory());
       }
-      if (order.quiesce()) {
-        return frozen(disks, order.freezeTimeoutOrDefault(), marker, duties);
+      if (request.quiesce()) {
+        return frozen(disks, request.freezeTimeoutOrDefault(), marker, duties);
       }
       marker.set(address.guest(), duties);
       SwitchOutcome outcome = disks.run();
@@ -104,14 +104,15 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
         cause);
   }
 
-  /// A slow switch does not keep the guest frozen. The snapshot is only crash-consistent then.
+  /// Switches the disks while the guest's file systems are frozen. If the switch outlasts the
+  /// timeout, the guest is thawed anyway and the snapshot is only crash-consistent.
   private SwitchOutcome frozen(Switch disks, Duration timeout, GuestMarker marker, Set<Duty> duties)
       throws IOException {
     Freeze freeze = guest.freeze();
     long start = System.nanoTime();
     CompletableFuture<SwitchOutcome> switched;
     int frozen;
-    List<String> troubles = new ArrayList<>();
+    List<String> warnings = new ArrayList<>();
     boolean thawed;
     try {
       Set<Duty> withThaw = EnumSet.of(Duty.THAW);
@@ -119,28 +120,28 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
       marker.set(address.guest(), withThaw);
       frozen = freeze.begin(timeout);
       switched = send(disks);
-      if (!endsWithin(switched, freeze.left())) {
+      if (!completesWithin(switched, freeze.left())) {
         frozen = 0;
-        troubles.add("The guest was thawed before its disks had switched.");
+        warnings.add("The guest was thawed before its disks had switched.");
       }
     } finally {
       thawed = freeze.end();
       if (!thawed) {
-        troubles.add("The guest has not thawed its file systems yet. The server will retry.");
+        warnings.add("The guest has not thawed its file systems yet. The server will retry.");
       } else if (duties.isEmpty()) {
         marker.clear();
       }
     }
     if (freeze.hasLapsed()) {
       frozen = 0;
-      troubles.add("The guest reported that its file systems did not stay frozen.");
+      warnings.add("The guest reported that its file systems did not stay frozen.");
     }
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
-    List<String> ofSwitch = await(switched).troubles();
+    List<String> switchWarnings = await(switched).troubles();
     if (thawed) {
       marker.clear();
     }
-    return new SwitchOutcome(frozen, false, pause, troubles).and(ofSwitch);
+    return new SwitchOutcome(frozen, false, pause, warnings).and(switchWarnings);
   }
 
   private static CompletableFuture<SwitchOutcome> send(Switch disks) {
@@ -155,16 +156,16 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
         Thread.ofPlatform().daemon().name("switch")::start);
   }
 
-  private static boolean endsWithin(CompletableFuture<?> order, Duration longest) {
-    return order
+  private static boolean completesWithin(CompletableFuture<?> future, Duration timeout) {
+    return future
         .handle((_, _) -> true)
-        .completeOnTimeout(false, longest.toNanos(), TimeUnit.NANOSECONDS)
+        .completeOnTimeout(false, timeout.toNanos(), TimeUnit.NANOSECONDS)
         .join();
   }
 
-  private static SwitchOutcome await(CompletableFuture<SwitchOutcome> order) throws VmException {
+  private static SwitchOutcome await(CompletableFuture<SwitchOutcome> future) throws VmException {
     try {
-      return order.join();
+      return future.join();
     } catch (CompletionException e) {
       if (e.getCause() instanceof VmException refusal) {
         throw refusal;

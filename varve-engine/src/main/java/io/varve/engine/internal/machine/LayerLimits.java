@@ -17,9 +17,10 @@ import java.util.List;
 
 /// Determines the deepest chain with which a VM starts.
 ///
-/// A distribution can patch a limit without changing the version, so a version that is known to
-/// have one gets a trial. The home caches the result in three lines: the version, the outcome, and
-/// for anything but a success the hour in which it holds, so that a package update is noticed.
+/// A distribution can patch a limit without changing the version, so a version with a known limit
+/// is tested with a trial start. The home caches the result in three lines: the version, the
+/// outcome, and for anything but a success the hour for which it is valid, so that a package update
+/// is noticed.
 public record LayerLimits(EngineConfig config) {
   /// No hypervisor has a lower limit.
   static final int LOWEST = 25;

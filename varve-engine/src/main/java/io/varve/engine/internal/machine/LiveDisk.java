@@ -14,7 +14,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/// A disk of ours that a VM has open.
+/// A pool disk that a VM has open.
 ///
 /// @param open as its writer reported it
 /// @param device how the VM's definition names it
@@ -23,9 +23,9 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
     this(found, open, open.device());
   }
 
-  /// The disk as a VM has it now.
+  /// Looks up a disk among those that a VM currently has open.
   ///
-  /// @throws BusyException if the VM has another layer of it open, or has let go of it
+  /// @throws BusyException if the VM has another layer of it open, or has closed it
   public static LiveDisk of(Context context, Runner runner, Resolver.Found found)
       throws IOException {
     Path file = found.site().file(Layers.active(context, found.disk()));
@@ -40,19 +40,19 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
 
   /// Refuses one more layer if the VM's hypervisor could not open it.
   public void requireShallow(Context context, Runner runner) throws IOException {
-    int most = runner.vm().mostLayers();
-    if (most == Integer.MAX_VALUE) {
+    int maxLayers = runner.vm().mostLayers();
+    if (maxLayers == Integer.MAX_VALUE) {
       return;
     }
     LayerRow active = Layers.active(context, found.disk());
     int depth = context.read(tx -> Layers.chain(tx, active)).size();
     int counted = runner.vm().countedLayers(open);
-    if (counted >= most) {
+    if (counted >= maxLayers) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "libvirt has %d layers of disk '%s' open for VM '%s', and allows no more"
               .formatted(counted, found.address(), runner.name()),
-          (depth >= most
+          (depth >= maxLayers
                   ? "Delete snapshots that are not needed. "
                   : "Release the merged layers: varve pool collect %s. "
                       .formatted(found.site().row().name()))
@@ -60,7 +60,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
               + " varve vm serve "
               + runner.name());
     }
-    if (depth >= most) {
+    if (depth >= maxLayers) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "disk '%s' has %d layers, which is the limit for its VM"
@@ -68,7 +68,9 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
           "Delete snapshots that are not needed: their layers merge while the VM runs.");
     }
     int safe =
-        counted < LayerLimits.LOWEST ? most : new LayerLimits(context.config()).of(runner.vm());
+        counted < LayerLimits.LOWEST
+            ? maxLayers
+            : new LayerLimits(context.config()).of(runner.vm());
     if (counted >= safe) {
       context
           .config()
@@ -80,12 +82,12 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
     }
   }
 
-  /// The disks as the VM told of them.
+  /// Returns the disks as their writer reported them.
   public static List<VmDisk> open(List<LiveDisk> disks) {
     return disks.stream().map(LiveDisk::open).toList();
   }
 
-  /// Makes the names of new layers durable.
+  /// Flushes the layer directories, so that the directory entries of new layers are durable.
   public static void flushFolders(List<LiveDisk> disks) throws IOException {
     for (Path folder :
         disks.stream().map(disk -> disk.found().site().folder()).distinct().toList()) {

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// A VM as [VmDisks] has resolved it. Each of its drives that has a medium is in either `disks` or
+/// A VM as resolved by [VmDisks]. Each of its drives that has a medium is in either `disks` or
 /// `unmanaged`. It holds no connection, because a QMP monitor accepts only one client.
 ///
 /// @param address that of a server if all its disks in pools are served, otherwise its hypervisor's
@@ -42,7 +42,7 @@ public record Machine(
     return state != VmState.OFF;
   }
 
-  /// True if a server writes all its disks, and takes the requests for them.
+  /// True if a server writes all its disks, and handles the requests for them.
   public boolean isServed() {
     return ServerAddress.is(address);
   }
@@ -60,7 +60,7 @@ public record Machine(
     return found().stream().map(disk -> DiskAddress.parse(disk.address())).toList();
   }
 
-  /// The disk that a device has, unless it is in no pool.
+  /// Returns the disk of a device; empty if it is not in a pool.
   public Optional<MachineDisk> disk(String device) {
     return disks.stream().filter(disk -> disk.device().equals(device)).findFirst();
   }
@@ -69,7 +69,7 @@ public record Machine(
     return disks.stream().filter(disk -> disk.id().equals(found.disk().id())).findFirst();
   }
 
-  /// Those of these disks that have this writer.
+  /// Returns the disks in `among` that have this writer.
   public List<Resolver.Found> writtenBy(MachineDisk.Writer writer, List<Resolver.Found> among) {
     return among.stream()
         .filter(found -> disk(found).filter(disk -> disk.writer() == writer).isPresent())
@@ -83,12 +83,12 @@ public record Machine(
         .toList();
   }
 
-  /// The writable disks that an operation on it leaves out.
+  /// The writable disks that operations on the VM exclude.
   public List<ExcludedDisk> excluded() {
     return unmanaged.stream().filter(ExcludedDisk::writable).toList();
   }
 
-  /// What a snapshot without the guest's help contains.
+  /// The consistency of a snapshot that is taken while the VM is not running.
   public Consistency atRest() {
     return saved == null ? Consistency.OFF : Consistency.CRASH;
   }
@@ -131,7 +131,7 @@ public record Machine(
     return new Machine(name, address, newState, saved, defined, newDisks, others, devices, exports);
   }
 
-  /// The devices that it has gained, lost or given another disk since `before`.
+  /// The devices that were added, removed or assigned another disk since `before`.
   List<String> changesSince(Machine before) {
     Set<String> changed = new TreeSet<>();
     for (MachineDisk disk : disks) {

@@ -6,7 +6,7 @@ import java.util.UUID;
 
 /// A disk of a [Machine] that is in a pool.
 ///
-/// @param device the VM's name for it; empty if the VM could not be asked
+/// @param device the VM's name for it; empty if the VM could not be queried
 public record MachineDisk(String device, Resolver.Found found, Writer writer) {
   /// The program that has the disk open while its VM runs.
   public enum Writer {

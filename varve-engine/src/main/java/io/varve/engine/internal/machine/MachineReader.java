@@ -26,7 +26,7 @@ import java.util.Set;
 
 /// Builds a [Machine] from what its hypervisor reports. It writes nothing.
 record MachineReader(Context context, VmConnector connector, ServedFiles servedFiles) {
-  /// @param guest connected to the hypervisor, or to the server of a VM that has no known one
+  /// @param guest connected to the hypervisor, or to the server if the VM's hypervisor is unknown
   Machine read(Runner guest) throws IOException {
     VmRegistry.Entry entry = connector.registry().require(guest.name());
     RunningVm vm = guest.vm();
@@ -82,7 +82,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.copyOf(exports));
   }
 
-  /// A VM that is off and has no stored definition.
+  /// Builds a VM that is off and has no stored definition from its recorded disks.
   Machine ofGone(VmRegistry.Entry entry, List<Resolver.Found> recorded) {
     return new Machine(
         entry.name(),
@@ -116,8 +116,8 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     return entry.isServed() && ServerAddress.serves(entry.address(), export);
   }
 
-  /// The address under its hypervisor's current name for it, through the server of these exports. A
-  /// VM that reports no disks at all keeps its server.
+  /// Returns the VM's address, with its current name in the hypervisor and the server of these
+  /// exports. A VM that reports no disks at all keeps its recorded server.
   private String address(
       VmRegistry.Entry entry, RunningVm vm, List<ServedDisk> exports, boolean noFiles)
       throws IOException {

@@ -19,22 +19,22 @@ import java.nio.file.Path;
 import java.util.List;
 
 /// Protects the files of a guest that another program migrates. QEMU holds no image lock between
-/// the source's last write and the target's first, so the disk looks as if it were at rest.
+/// the source's last write and the target's first, so the disk appears to be unused.
 public final class MigrationGuard {
   private final Context context;
-  private final VmConnector runners;
+  private final VmConnector connector;
   private final OwnerRows owners;
 
-  public MigrationGuard(Context context, VmConnector runners) {
+  public MigrationGuard(Context context, VmConnector connector) {
     this.context = context;
-    this.runners = runners;
-    this.owners = new OwnerRows(context, runners.writers().rows());
+    this.connector = connector;
+    this.owners = new OwnerRows(context, connector.writers().rows());
   }
 
-  /// Asks only the VMs of this host that open files in shared pools.
+  /// Queries only the VMs of this host that open files in shared pools.
   ///
-  /// @throws BusyException if the guest of one of these disks is migrating, has just left, has
-  ///   arrived paused, or was running and cannot be asked
+  /// @throws BusyException if the guest of one of these disks is migrating, has just migrated away,
+  ///   has arrived paused, or was running and is unreachable
   public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
     for (Resolver.Found disk : disks) {
       DiskOwner owner = owners.isShared(disk.site()) ? owners.of(disk).orElse(null) : null;
@@ -43,15 +43,15 @@ public final class MigrationGuard {
           || vm == null
           || owner.served()
           || !owners.isSelf(owner.host())
-          || runners.registry().find(vm).isEmpty()) {
+          || connector.registry().find(vm).isEmpty()) {
         continue;
       }
-      try (Runner guest = runners.connectGuest(vm)) {
+      try (Runner guest = connector.connectGuest(vm)) {
         check(guest, disk, owner);
       } catch (VmGoneException _) {
         // It is off, so it cannot be migrating.
       } catch (VmException e) {
-        // The disk of a VM that was off when it was last reached needs no answer.
+        // An unreachable VM is not an error if it was off when it was last reached.
         if (owner.isExclusive()) {
           throw new BusyException(
               ProblemCode.BUSY,

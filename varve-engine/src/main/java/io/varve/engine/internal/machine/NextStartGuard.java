@@ -26,7 +26,7 @@ import java.util.List;
 public record NextStartGuard(Context context, VmConnector connector) {
   /// Call before these disks get one more layer.
   ///
-  /// @param unattended nobody would read a warning
+  /// @param unattended true if no user is present to read a warning
   /// @throws RefusedException if a chain would become too deep for its VM, or if an unattended
   ///   snapshot would invalidate the file of `virsh save`
   public void requireForSnapshot(List<Resolver.Found> disks, boolean unattended)
@@ -98,7 +98,8 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  /// libvirt reports the same state after `virsh managedsave-remove`, so a user is not refused.
+  /// libvirt reports the same state after `virsh managedsave-remove`, so an interactive snapshot
+  /// only gets a warning.
   private void reportSaved(String vm, boolean unattended) {
     if (unattended) {
       throw new RefusedException(
@@ -116,7 +117,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
                 .formatted(vm));
   }
 
-  /// Those of the disks whose files the VM's definition or managed save names.
+  /// Returns the disks whose files the VM's definition or managed save names.
   private List<Resolver.Found> openedAsFiles(RunningVm vm, List<Resolver.Found> disks)
       throws IOException {
     OwnFiles files = new OwnFiles(context);

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A disk that a VM had when it was last reached.
 ///
-/// @param id null if it is not known. Another disk may have the address by now
+/// @param id null if unknown. The address alone may refer to a different disk by now
 public record RecordedDisk(String address, @Nullable UUID id) {
   /// Null for an address without a pool.
   @Nullable String pool() {

@@ -3,11 +3,11 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.vm.RunningVm;
 
-/// A VM of the book that was reached, for one operation.
+/// A connection to a VM or server, held for one operation.
 ///
-/// @param name as the book has it
+/// @param name the VM's name in the [VmRegistry], or the address if it is not a registered VM
 public record Runner(String name, RunningVm vm) implements AutoCloseable {
-  /// True for Varve's own server, whose clients are the VMs.
+  /// True if this is a connection to `varve serve`, whose clients are the VMs.
   public boolean isServer() {
     return ServerAddress.is(name);
   }

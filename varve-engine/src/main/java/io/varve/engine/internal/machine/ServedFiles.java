@@ -66,12 +66,12 @@ public final class ServedFiles {
     return devices;
   }
 
-  /// Null for a snapshot, and for an export that is no disk of this home.
+  /// Returns the disk behind an export; null for a snapshot, or if it is not a disk of this home.
   public Resolver.@Nullable Found find(ServedDisk disk) throws IOException {
     return isOurs(disk) ? named(disk) : null;
   }
 
-  /// The disk that has the name of an export, whichever server has that; null if there is none.
+  /// Resolves the name of an export to a disk, regardless of its server; null if there is none.
   Resolver.@Nullable Found named(ServedDisk disk) {
     try {
       return disk.name().contains("@") ? null : resolver.disk(DiskAddress.parse(disk.name()));

@@ -19,7 +19,7 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the VM behind disks of the server. Attachments record the client processes, and each VM
+/// Finds the VM that uses disks of the server. Attachments record the client processes, and each VM
 /// reports which disks it gets from which socket.
 public final class ServedGuests {
   private static final String LIBVIRT = "libvirt:";
@@ -30,8 +30,8 @@ public final class ServedGuests {
     this.connector = connector;
   }
 
-  /// Has the server open the disks of a running guest that has not connected. The caller must not
-  /// hold their locks.
+  /// Asks the server to open the disks of a running guest that has not connected. The caller must
+  /// not hold their locks.
   void reserve(Machine machine) throws IOException {
     if (!machine.runs() || machine.exports().isEmpty()) {
       return;
@@ -49,7 +49,8 @@ public final class ServedGuests {
     EngineCall.expireReads();
   }
 
-  /// What a VM does that has not connected with the server.
+  /// Returns the state that the hypervisor reports for a VM that is not connected to the server.
+  /// Returns `OFF` if the hypervisor is unknown or unreachable.
   public static VmState stateBehind(VmRegistry.Entry entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
     if (address == null) {
@@ -63,7 +64,7 @@ public final class ServedGuests {
     }
   }
 
-  /// The address of its own program.
+  /// Returns the hypervisor address of the VM that has these disks.
   public String find(String vm, List<String> disks, Path socket) throws IOException {
     String address = search(vm, disks, socket);
     if (address == null) {
@@ -77,13 +78,13 @@ public final class ServedGuests {
     return address;
   }
 
-  /// The commands that give Varve the monitor of a VM that it has by its disks alone.
+  /// The commands that register the monitor of a VM that is registered only by its disks.
   public static String addAgain(String vm) {
     return "varve vm remove %s, then varve vm add %s --libvirt DOMAIN, or --qmp SOCKET"
         .formatted(vm, vm);
   }
 
-  /// True if a revert would reach the guest of this VM to reset it.
+  /// True if a revert could reach this VM's hypervisor in order to reset the guest.
   public boolean isReached(VmRegistry.Entry vm) throws IOException {
     List<String> disks = vm.recordedDisks().stream().map(seen -> seen.address()).toList();
     return !ServerAddress.is(vm.address())
@@ -115,12 +116,12 @@ public final class ServedGuests {
     try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
-      // It does not run, or does not answer.
+      // It is not running, or does not respond.
       return false;
     }
   }
 
-  /// The disks that a VM has from this socket; none while it is off.
+  /// The disks that a VM gets from this socket; none while it is off.
   public static List<String> inUse(RunningVm vm, Path socket) throws VmException {
     return vm.state() == VmState.OFF
         ? List.of()
@@ -133,12 +134,12 @@ public final class ServedGuests {
   /// See [io.varve.engine.serve.GuestHost#domains].
   public List<String> domains() throws IOException {
     List<String> addresses = new ArrayList<>();
-    connector.registry().all().forEach(each -> addresses.add(programOf(each)));
+    connector.registry().all().forEach(each -> addresses.add(hypervisorAddress(each)));
     clients(_ -> true).forEach(process -> addresses.addAll(VmConnector.addressesOf(process)));
     return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
   }
 
-  private static String programOf(VmRegistry.Entry vm) {
+  private static String hypervisorAddress(VmRegistry.Entry vm) {
     GuestAddress served = GuestAddress.parse(vm.address());
     return served == null ? vm.address() : served.guest();
   }

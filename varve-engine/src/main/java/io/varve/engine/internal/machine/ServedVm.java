@@ -18,9 +18,9 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// A VM in two programs: a server writes its disks, and a hypervisor may be known that runs its
-/// guest. A monitor accepts one connection at a time and the server needs it too, so the hypervisor
-/// is connected only on demand.
+/// A VM that spans two processes: a server writes its disks, and a hypervisor, whose address may be
+/// unknown, runs its guest. A monitor accepts one connection at a time and the server needs it too,
+/// so the hypervisor is connected only on demand.
 final class ServedVm implements RunningVm {
   private static final String SHUT_DOWN = "Shut the VM down, then try again.";
   private static final Duration POLL = Duration.ofMillis(50);
@@ -46,7 +46,8 @@ final class ServedVm implements RunningVm {
     this.address = address;
   }
 
-  /// @param address see [ServerAddress]; a plain server stands for all its disks
+  /// @param address see [ServerAddress]; a server's address alone selects all disks that it has
+  ///   open
   static RunningVm connect(DiskWriters writers, String address) throws VmException {
     GuestAddress guest = GuestAddress.parse(address);
     GuestAddress.Seen seen =
@@ -62,12 +63,12 @@ final class ServedVm implements RunningVm {
     if (!wanted.isEmpty() && open.isEmpty()) {
       throw new VmGoneException("no client of the server has " + String.join(", ", wanted), null);
     }
-    // Another client has the disks of a VM that is off, so they are still being written.
+    // If the VM is off, another client has its disks open, so it counts as running.
     VmState state = seen.state() == VmState.OFF ? VmState.RUNNING : seen.state();
     return new ServedVm(writer, wanted, open, guest, state);
   }
 
-  /// Waits for a server that is starting, or a snapshot of the VM would omit disks.
+  /// Waits for a server that is starting. Otherwise a snapshot of the VM would omit disks.
   private static List<ServingWriter.Export> awaitOpen(ServingWriter writer, List<String> wanted)
       throws VmException {
     for (int i = 0; i < MAX_POLLS; i++) {
@@ -123,11 +124,11 @@ final class ServedVm implements RunningVm {
   }
 
   @Override
-  public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder order) throws VmException {
+  public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws VmException {
     SwitchOutcome outcome =
-        address != null && (order.quiesce() || order.memory() != null)
-            ? new GuestSwitch(address, writer, guest(address)).run(layers, List.of(), order)
-            : writer.switchTo(layers, order);
+        address != null && (request.quiesce() || request.memory() != null)
+            ? new GuestSwitch(address, writer, guest(address)).run(layers, List.of(), request)
+            : writer.switchTo(layers, request);
     return outcome.and(
         wanted.stream()
             .filter(disk -> !names().contains(disk))
@@ -158,7 +159,7 @@ final class ServedVm implements RunningVm {
     writer.recover(unused, thaw);
   }
 
-  /// Clients ask for disks by name, so no definition changes.
+  /// Clients request disks by name, so no definition changes.
   @Override
   public void moved(List<NewLayer> layers) {}
 

@@ -56,7 +56,7 @@ public final class VmCatalog {
     return VmConnections.isDamaged(vm) ? unclaimed(vm.name()) : VmRecord.NONE;
   }
 
-  /// The rows of this name that no connection has.
+  /// The rows with this name that belong to no connection.
   private VmRecord unclaimed(String name) {
     return Problems.guard(this::unclaimed).stream()
         .filter(record -> Objects.requireNonNull(record.newest()).name().equals(name))
@@ -102,7 +102,7 @@ public final class VmCatalog {
         : Optional.ofNullable(record(name).newest()).map(VmRow::id);
   }
 
-  /// Gives a VM that is about to be registered the id that it had on another host. Idempotent.
+  /// Assigns to a VM that is about to be registered the id that it had on another host. Idempotent.
   ///
   /// @return false if a VM here has that id, or if the name has another one
   public boolean reserveId(String name, UUID id) throws IOException {
@@ -155,7 +155,7 @@ public final class VmCatalog {
     return unavailable(name) == null && record(name).incomplete().isEmpty();
   }
 
-  /// The disks that a VM had when it was last reached, as far as their pools are known.
+  /// The disks that a VM had when it was last reached, limited to the known pools.
   List<RecordedDisk> disks(VmConnection vm) {
     return vm.disks() != null ? vm.disks() : record(vm).disks();
   }
@@ -203,7 +203,7 @@ public final class VmCatalog {
   }
 
   /// Joins a new connection with the rows that have its disks. Call it before [#unavailable] or
-  /// [#requirePools] for a VM that also has files outside the known pools: its rows tell whether
+  /// [#requirePools] for a VM that also has files outside the known pools: its rows show whether
   /// those may be disks of another pool.
   public void joinByDisks(String name, List<String> addresses) throws IOException {
     VmConnection vm = connections.find(name).orElse(null);
@@ -258,8 +258,8 @@ public final class VmCatalog {
     return disks.isEmpty() ? vm : vm.withRows(context.newId(), List.of());
   }
 
-  /// Joins a new connection with the rows of its name, for a VM that cannot be asked for its disks.
-  /// Returns false if there are none.
+  /// Joins a new connection with the rows of its name, for a VM that cannot be queried for its
+  /// disks. Returns false if there are none.
   public boolean joinByName(String name) throws IOException {
     VmConnection vm = connections.find(name).orElse(null);
     VmRow row = vm == null || vm.id() != null ? null : unclaimed(name).newest();
@@ -270,7 +270,7 @@ public final class VmCatalog {
     return true;
   }
 
-  /// Moves what the connections still hold into the pools, and repairs rows that disagree. A VM
+  /// Publishes the connections' pending changes to the pools, and repairs rows that disagree. A VM
   /// with an unavailable pool waits for the next call.
   ///
   /// @param pool only the VMs that have a pending disk in this pool; null for all
@@ -351,7 +351,7 @@ public final class VmCatalog {
 
   /// The schedules of all VMs, by name.
   ///
-  /// @param unreadable is told of each VM whose rows cannot be read
+  /// @param unreadable is called for each VM whose rows cannot be read
   public Map<String, String> schedules(BiConsumer<String, VarveException> unreadable)
       throws IOException {
     Map<String, String> schedules = new TreeMap<>();
@@ -381,7 +381,7 @@ public final class VmCatalog {
         && (vm.isPresent() ? schedule(vm.get()) : record(name).schedule()) != null;
   }
 
-  /// Sets or ends the schedule of a VM in all its pools.
+  /// Sets or removes the schedule of a VM in all its pools.
   public void setSchedule(String name, @Nullable String rule) throws IOException {
     VmConnection vm = connections.find(name).orElse(null);
     VmRecord record = record(name);
@@ -428,7 +428,7 @@ public final class VmCatalog {
         (row == null ? vm : vm.withRows(row.id(), row.pools())).withAddress(null, null));
   }
 
-  /// Deletes the connection of a VM that another host has now. Its rows stay.
+  /// Deletes the connection of a VM that has moved to another host. Its rows are kept.
   public void disconnect(String name) throws IOException {
     connections.delete(name);
   }

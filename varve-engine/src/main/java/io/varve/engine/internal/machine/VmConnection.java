@@ -8,15 +8,17 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The home's part of a VM: what a pool must not be trusted with, and what is not in the rows yet.
+/// The part of a VM's record that is stored in the home: values that a pool must not be trusted
+/// with, and changes that have not been written to the rows yet.
 ///
 /// @param address see [io.varve.engine.vm.VmLink]; null for a VM that was removed from this home
 ///   while it had a schedule
 /// @param id of the VM's rows; null until the VM has a disk in a pool
 /// @param identity see [io.varve.engine.vm.VmIdentity]
-/// @param pools where its rows are
+/// @param pools the pools that store its rows
 /// @param disks a new list of disks that has not reached all pools; null if the rows are current
-/// @param schedule one that is not in the rows, for example because the VM has none
+/// @param schedule a schedule that is not stored in the rows, for example because the VM has no
+///   rows
 record VmConnection(
     String name,
     @Nullable String address,

@@ -63,7 +63,8 @@ final class VmConnections {
     folder.write(vm.name(), vm.encode());
   }
 
-  /// At any moment, the VM has one name, and its paths are stored under that name.
+  /// Crash-safe: at every step the VM has exactly one name, and its paths are stored under that
+  /// name.
   void rename(String name, String newName) throws IOException {
     deletePaths(newName);
     copy(ownFiles(name), ownFiles(newName));
@@ -88,12 +89,12 @@ final class VmConnections {
     AtomicFile.of(clone(name)).delete();
   }
 
-  /// Lists where a VM has its UEFI variables and TPM state.
+  /// The file that lists the paths of a VM's UEFI variables and TPM state.
   Path ownFiles(String name) {
     return folder.file(".files-of-" + name);
   }
 
-  /// Lists the files that were created for a clone which its user starts.
+  /// The file that lists the files created for a clone that the user starts manually.
   Path clone(String name) {
     return folder.file(".clone-" + name);
   }

@@ -28,13 +28,13 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Finds out which VM has a layer open as a disk. Files are compared, not names: a VM may know one
-/// by another path.
+/// Connects to VMs, and finds the VM that has a layer open as a disk. Files are compared by
+/// identity, because a VM may have opened one by another path.
 ///
-/// **Threads.** Any.
+/// Thread-safe.
 public final class VmConnector {
-  private static final Duration LONGEST_OPENING = Duration.ofSeconds(5);
-  private static final Duration BETWEEN_LOOKS = Duration.ofMillis(50);
+  private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
   private final VmRegistry registry;
   private final OwnFiles files;
@@ -48,14 +48,14 @@ public final class VmConnector {
     this.locator = new VmLocator(registry, files);
   }
 
-  /// @throws io.varve.engine.InvalidRequestException if no driver takes such an address
+  /// @throws io.varve.engine.InvalidRequestException if no driver accepts the address
   public static void requireAddress(String address) {
     if (!ServerAddress.is(address) || address.equals(ServerAddress.SCHEME)) {
       VmLinks.of(address);
     }
   }
 
-  /// The address of another VM that the same program keeps.
+  /// Returns the address of another VM on the same hypervisor.
   public static String addressBeside(String address, String name) {
     int colon = address.indexOf(':');
     return address.substring(0, colon + 1)
@@ -67,7 +67,7 @@ public final class VmConnector {
     return VmLinks.identities(address);
   }
 
-  /// Deletes what the program of a VM keeps of it.
+  /// Deletes a VM's stored definition from its hypervisor, if it has one.
   public static void deleteDefinition(String address) throws IOException {
     try (RunningVm vm = VmLinks.connect(address)) {
       StoredVm stored = vm.stored();
@@ -77,7 +77,7 @@ public final class VmConnector {
     }
   }
 
-  /// By which addresses the VM of a process may be reached.
+  /// Returns the candidate addresses of the VM that runs in a process.
   public static List<String> addressesOf(long process) {
     return VmLinks.addressesOf(process);
   }
@@ -90,7 +90,7 @@ public final class VmConnector {
     return registry;
   }
 
-  /// Connects to a VM of the book.
+  /// Connects to the writer of a registered VM's disks.
   public Runner connect(String name) throws IOException {
     VmRegistry.Entry entry = registry.require(name);
     if (!entry.hasDefinition()) {
@@ -106,7 +106,7 @@ public final class VmConnector {
 
   /// The registered VM that has this identity; empty if there is none.
   ///
-  /// @param address in the same hypervisor
+  /// @param address any address on the same hypervisor
   public Optional<VmRegistry.Entry> registered(String address, VmIdentity identity)
       throws IOException {
     return registry.all().stream()
@@ -114,7 +114,7 @@ public final class VmConnector {
         .findFirst();
   }
 
-  /// Connects to the program that runs the guest of a VM, also where the server has its disks.
+  /// Connects to a VM's hypervisor, even if its disks are served.
   public Runner connectGuest(String name) throws IOException {
     VmRegistry.Entry entry = registry.require(name);
     return entry.hasDefinition()
@@ -128,14 +128,14 @@ public final class VmConnector {
     return entry.hasDefinition() ? locator.find(entry) : connectGuest(name);
   }
 
-  /// The name for [#connect] of the program that has a VM's disks open: the address of its server,
-  /// or else its own name.
+  /// Returns the name to pass to [#connect] for the writer of a VM's disks: the address of its
+  /// server, or else the VM's own name.
   public String writerOf(String vm) throws IOException {
     String address = registry.find(vm).map(VmRegistry.Entry::address).orElse(vm);
     return ServerAddress.is(address) ? ServerAddress.server(address) : vm;
   }
 
-  /// Defines and starts the VM at an address.
+  /// Returns the factory that defines and starts the VM at an address.
   public static VmFactory factory(String address) throws VmException {
     return VmLinks.factory(address);
   }
@@ -169,12 +169,13 @@ public final class VmConnector {
     RunningVm connect(String address) throws VmException;
   }
 
-  /// A VM that did not answer is not asked again in the same call.
+  /// A VM that was unreachable is not contacted again during the same engine call.
   private static Runner connect(VmRegistry.Entry entry, Connector connector) throws VmException {
     entry.requireIntact();
-    VmException silent = EngineCall.silent(entry.address());
-    if (silent != null) {
-      throw new VmException(String.valueOf(silent.getMessage()), silent.cure(), silent);
+    VmException earlierFailure = EngineCall.silent(entry.address());
+    if (earlierFailure != null) {
+      throw new VmException(
+          String.valueOf(earlierFailure.getMessage()), earlierFailure.cure(), earlierFailure);
     }
     try {
       return new Runner(entry.name(), connector.connect(entry.address()));
@@ -187,12 +188,12 @@ public final class VmConnector {
     }
   }
 
-  /// The VM that has this file open as a disk, connected; null if no known one has. Varve's own
-  /// server counts as one.
+  /// Connects to the VM that has this file open as a disk; null if no known VM has. `varve serve`
+  /// counts as a VM here.
   public @Nullable Runner of(Path file) throws IOException {
     Runner found = attached(file);
     for (VmRegistry.Entry entry : found == null ? registry.all() : List.<VmRegistry.Entry>of()) {
-      found = having(file, entry);
+      found = connectIfOpen(file, entry);
       if (found != null) {
         break;
       }
@@ -203,7 +204,7 @@ public final class VmConnector {
   /// Connects to the writer that the disk's attachment names, if it has this file open.
   public @Nullable Runner attached(Path file) throws IOException {
     String server = serverOf(file);
-    return server == null ? null : having(file, new VmRegistry.Entry(server, server));
+    return server == null ? null : connectIfOpen(file, new VmRegistry.Entry(server, server));
   }
 
   private @Nullable String serverOf(Path file) throws IOException {
@@ -211,8 +212,8 @@ public final class VmConnector {
     return disk == null ? null : writers.serverOf(disk);
   }
 
-  private @Nullable Runner having(Path file, VmRegistry.Entry entry) throws IOException {
-    Runner runner = attempt(entry);
+  private @Nullable Runner connectIfOpen(Path file, VmRegistry.Entry entry) throws IOException {
+    Runner runner = tryConnect(entry);
     if (runner == null) {
       return null;
     }
@@ -221,7 +222,7 @@ public final class VmConnector {
       found = disk(runner, file).isPresent();
       return found ? runner : null;
     } catch (VmException _) {
-      // It ended in this moment, or does not tell.
+      // It has just stopped, or does not report its disks.
       return null;
     } finally {
       if (!found) {
@@ -230,11 +231,11 @@ public final class VmConnector {
     }
   }
 
-  /// The VM that has this file open, connected.
+  /// Connects to the VM that has this file open.
   ///
-  /// @param refusal why the caller did not get the file; thrown again where no VM holds it, or none
-  ///   that can be reached
-  /// @throws BusyException if the process that holds it is a VM, with the way to make it known
+  /// @param refusal the caller's failure to open the file; rethrown if no VM is found that holds it
+  /// @throws BusyException if the holder is an unregistered VM (the error explains how to register
+  ///   it), if the disk's VM is unreachable, or if the server is still opening the file
   public Runner holding(Path file, ImageInUseException refusal) throws IOException {
     Runner runner = of(file);
     if (runner != null) {
@@ -280,8 +281,8 @@ public final class VmConnector {
     }
   }
 
-  /// Reports a registered VM that had this disk and does not answer, which would otherwise be taken
-  /// for an unknown program.
+  /// Reports a registered VM that had this disk and does not respond. It would otherwise be
+  /// mistaken for an unknown program.
   private void requireOwnerReachable(Path file, ImageInUseException refusal) throws IOException {
     LayerRow layer = files.layer(file);
     for (VmRegistry.Entry entry : registry.all()) {
@@ -305,20 +306,20 @@ public final class VmConnector {
     }
   }
 
-  /// The server that holds the file. After its start clients come back to it, and it names a disk
-  /// once that is open.
+  /// Connects to the server that holds the file. After a restart its clients reconnect, and it
+  /// reports a disk only once that is open, so this polls.
   private Runner server(Path file, String address, ImageInUseException refusal) throws IOException {
-    long end = System.nanoTime() + LONGEST_OPENING.toNanos();
+    long end = System.nanoTime() + OPEN_TIMEOUT.toNanos();
     while (System.nanoTime() < end) {
-      Runner server = having(file, new VmRegistry.Entry(address, address));
+      Runner server = connectIfOpen(file, new VmRegistry.Entry(address, address));
       if (server != null) {
         return server;
       }
       if (serverOf(file) == null) {
-        // Its last client has just left.
+        // Its last client has just disconnected.
         throw refusal;
       }
-      Pause.REAL.pause(BETWEEN_LOOKS);
+      Pause.REAL.pause(POLL_INTERVAL);
     }
     throw new BusyException(
         ProblemCode.BUSY, "varve serve is opening " + file, "Retry in a moment.", refusal);
@@ -332,8 +333,9 @@ public final class VmConnector {
         .isPresent();
   }
 
-  /// Null for a VM that cannot be reached. [#holding] reports it if it is the one.
-  private @Nullable Runner attempt(VmRegistry.Entry entry) throws IOException {
+  /// Returns null if the VM is unreachable. [#holding] reports that if the file is one of its
+  /// disks.
+  private @Nullable Runner tryConnect(VmRegistry.Entry entry) throws IOException {
     try {
       return entry.hasDefinition() ? connect(entry.name()) : open(entry);
     } catch (VmException _) {
@@ -341,7 +343,7 @@ public final class VmConnector {
     }
   }
 
-  /// The disk of a VM that is this file.
+  /// Finds the disk of a VM that has this file open.
   public static Optional<VmDisk> disk(Runner runner, Path file) throws IOException {
     FileKey key = FileKey.of(file);
     // A server may have thousands of disks, and uses the same paths as this engine.

@@ -35,8 +35,8 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Resolves the name of a VM to a [Machine]. It asks the VM, and uses the recorded disks if the VM
-/// is off and has no stored definition.
+/// Resolves the name of a VM to a [Machine]. It queries the VM, and uses the recorded disks if the
+/// VM is off and has no stored definition.
 public final class VmDisks {
   private final Context context;
   private final Journal journal;
@@ -83,7 +83,7 @@ public final class VmDisks {
     return context.read(tx -> pools.stream().anyMatch(pool -> !tx.intents(pool.id()).isEmpty()));
   }
 
-  /// The layers that a VM has as its disks, by the names of their files.
+  /// The IDs of the layers that a VM has open as its disks, derived from their file names.
   private Set<UUID> layers(String vm) throws IOException {
     Set<UUID> layers = new HashSet<>();
     try (Runner runner = connector.connect(vm)) {
@@ -102,7 +102,7 @@ public final class VmDisks {
   }
 
   /// Recovers the operations on a VM before it is removed, because recovery needs its connection to
-  /// return its disks or thaw its guest.
+  /// reattach its disks or thaw its guest.
   ///
   /// @throws BusyException if one cannot be finished now
   public void requireFinished(String vm) throws IOException {
@@ -138,7 +138,7 @@ public final class VmDisks {
     return EngineCall.asOneLook(() -> {
       Machine machine;
       try (Runner guest = connector.findGuest(vm)) {
-        machine = ask(guest);
+        machine = query(guest);
       } catch (VmGoneException e) {
         return interrupted ? reader.ofGone(entry, recordedDisks(entry)) : ofGone(entry, e);
       }
@@ -152,7 +152,7 @@ public final class VmDisks {
   }
 
   /// Resolves a VM for an operation that changes it. First recovers its interrupted operations, and
-  /// afterwards records its address and disks, and has the server open those that it serves.
+  /// afterwards records its address and disks, and asks the server to open the served ones.
   ///
   /// @throws RefusedException if it has no disk in a pool
   public Machine of(String vm) throws IOException {
@@ -161,7 +161,7 @@ public final class VmDisks {
     return EngineCall.asOneLook(() -> {
       Machine machine;
       try (Runner guest = connector.connectGuest(vm)) {
-        machine = ask(guest);
+        machine = query(guest);
       } catch (VmGoneException e) {
         return ofGone(connector.registry().require(vm), e);
       }
@@ -176,11 +176,12 @@ public final class VmDisks {
     });
   }
 
-  /// A guest that has not connected to the server may report no disks, so the recorded ones count.
-  private Machine ask(Runner guest) throws IOException {
+  /// A guest that has not connected to the server may report no disks, so the recorded ones are
+  /// used instead.
+  private Machine query(Runner guest) throws IOException {
     Machine machine = reader.read(guest);
-    boolean silent = machine.devices().isEmpty() && machine.unmanaged().isEmpty();
-    if (silent && !machine.address().equals(machine.guestAddress())) {
+    boolean reportsNoDisks = machine.devices().isEmpty() && machine.unmanaged().isEmpty();
+    if (reportsNoDisks && !machine.address().equals(machine.guestAddress())) {
       throw new VmGoneException("it has no disk from varve serve any more", null)
           .known(machine.name());
     }
@@ -192,7 +193,8 @@ public final class VmDisks {
     return reader.read(guest);
   }
 
-  /// Asks a VM again once its disks are locked. It may have been given another one during the wait.
+  /// Queries a VM again once its disks are locked, because a disk may have been attached during the
+  /// wait.
   ///
   /// @throws BusyException if its disks have changed
   public void requireUnchanged(Machine machine) throws IOException {
@@ -212,7 +214,7 @@ public final class VmDisks {
     }
   }
 
-  /// For the disks of a server, the VM runs if a client has any of them open.
+  /// A VM with served disks counts as running if a client has any of them open.
   private Machine asServed(Machine machine) throws IOException {
     VmState state;
     try (Runner server = connector.open(new VmRegistry.Entry(machine.name(), machine.address()))) {
@@ -239,10 +241,11 @@ public final class VmDisks {
     if (recorded.isEmpty()) {
       throw gone;
     }
-    return reader.ofGone(entry, recorded.stream().map(disk -> had(entry.name(), disk)).toList());
+    return reader.ofGone(
+        entry, recorded.stream().map(disk -> resolveRecorded(entry.name(), disk)).toList());
   }
 
-  /// A file or export that is no disk may be one of a pool that this caller lacks.
+  /// An unrecognized file or export may be a disk in a pool that is not available to this caller.
   private void requireNoHiddenDisk(Machine machine) throws IOException {
     for (VmDisk file : machine.outside()) {
       connector.registry().catalog().requirePools(machine.name());
@@ -296,9 +299,9 @@ public final class VmDisks {
     }
   }
 
-  /// Records the disks of a VM that opens files for times when it cannot be reached, unless a file
-  /// may be a disk that is not recognized now: one that is missing, or a layer of an unfinished
-  /// operation.
+  /// Records the disks of a VM that opens its files directly, for use while it is unreachable.
+  /// Records nothing if a file may be a disk that cannot be recognized now: a missing file, or a
+  /// layer of an unfinished operation.
   public void recordDisks(Machine machine) throws IOException {
     if (!machine.exports().isEmpty()
         && machine.writtenBy(MachineDisk.Writer.HYPERVISOR, machine.found()).isEmpty()) {
@@ -315,12 +318,12 @@ public final class VmDisks {
     }
   }
 
-  /// The disks of a VM as they are now.
+  /// Rereads the disks of a VM from the catalog.
   public List<Resolver.Found> found(Machine machine) {
     return machine.addresses().stream().map(resolver::disk).toList();
   }
 
-  /// @param outside files of its disks, as far as they are known
+  /// @param outside the known files of its disks
   public static RefusedException noneInPools(String vm, List<Path> outside) {
     return noneInPools(vm, outside, List.of());
   }
@@ -346,7 +349,7 @@ public final class VmDisks {
   /// Refuses a pool layer that is not the active layer of a disk. Ignoring it would snapshot only a
   /// part of the VM.
   public void requireOutside(String vm, VmDisk disk) {
-    PoolRow pool = poolAround(disk);
+    PoolRow pool = containingPool(disk);
     if (pool != null) {
       throw new BusyException(
           ProblemCode.CONFLICT,
@@ -360,7 +363,7 @@ public final class VmDisks {
   }
 
   /// The pool whose layer folder contains the file, or null.
-  private @Nullable PoolRow poolAround(VmDisk disk) {
+  private @Nullable PoolRow containingPool(VmDisk disk) {
     for (PoolRow pool : context.read(CatalogTx::pools)) {
       PoolSite site = new PoolSite(pool);
       if (site.virtual() && site.folder().equals(disk.file().getParent())) {
@@ -372,7 +375,7 @@ public final class VmDisks {
 
   /// True for the file of a deleted disk that can be undeleted.
   public boolean isDeleted(VmDisk disk) throws IOException {
-    return poolAround(disk) != null
+    return containingPool(disk) != null
         && LayerFiles.identity(disk.file())
             .filter(own -> own.role() == VarveIdentity.Role.DELETED && own.snapshotId() == null)
             .isPresent();
@@ -383,7 +386,7 @@ public final class VmDisks {
     List<Resolver.Found> disks = new ArrayList<>();
     for (RecordedDisk disk : vm.recordedDisks()) {
       try {
-        disks.add(had(vm.name(), disk));
+        disks.add(resolveRecorded(vm.name(), disk));
       } catch (NotFoundException _) {
         // Deleted or renamed since, so it is no longer a disk of the VM.
       }
@@ -391,9 +394,9 @@ public final class VmDisks {
     return disks;
   }
 
-  /// @throws NotFoundException if it was deleted or renamed, even if another disk has its name now:
-  ///   the operation would cover only a part of the VM, or another VM's disk
-  private Resolver.Found had(String vm, RecordedDisk disk) {
+  /// @throws NotFoundException if it was deleted or renamed, even if another disk has its name now.
+  ///   Otherwise the operation would cover only a part of the VM, or another VM's disk
+  private Resolver.Found resolveRecorded(String vm, RecordedDisk disk) {
     Resolver.Found found = resolver.disk(DiskAddress.parse(disk.address()));
     if (disk.id() != null && !disk.id().equals(found.disk().id())) {
       throw new NotFoundException(
@@ -404,7 +407,7 @@ public final class VmDisks {
     return found;
   }
 
-  /// The disk that a file is, or null.
+  /// Returns the pool disk whose active layer is this file, or null.
   public Resolver.@Nullable Found disk(VmDisk disk) throws IOException {
     return files.disk(disk.file());
   }

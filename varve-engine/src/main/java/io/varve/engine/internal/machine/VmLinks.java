@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.stream.Stream;
 
-/// The drivers at hand; looked for when an operation first needs one.
+/// The available hypervisor drivers, loaded on first use.
 public final class VmLinks {
   private VmLinks() {}
 
@@ -29,7 +29,7 @@ public final class VmLinks {
     }
   }
 
-  /// @throws InvalidRequestException if no driver takes such an address
+  /// @throws InvalidRequestException if no driver accepts the address
   static VmLink of(String address) {
     int colon = address.indexOf(':');
     VmLink link = colon < 0 ? null : Found.BY_SCHEME.get(address.substring(0, colon));
@@ -60,7 +60,7 @@ public final class VmLinks {
     return of(address).identities(address.substring(address.indexOf(':') + 1));
   }
 
-  /// Creates the VM at an address such as `libvirt:shop`. See [VmLink#factory].
+  /// Returns the factory for the VM at an address such as `libvirt:shop`. See [VmLink#factory].
   public static VmFactory factory(String address) throws VmException {
     return of(address).factory(address.substring(address.indexOf(':') + 1));
   }
@@ -69,7 +69,7 @@ public final class VmLinks {
     return of(address).connect(address.substring(address.indexOf(':') + 1));
   }
 
-  /// By which addresses a process may be reached that holds a disk.
+  /// Returns the candidate addresses of the VM in a process that has a disk open.
   static List<String> addressesOf(long process) {
     return Found.BY_SCHEME.values().stream()
         .flatMap(link -> link.addressesOf(process).stream())

@@ -45,7 +45,7 @@ final class VmLocator {
     return runner;
   }
 
-  /// Like [#connect], and records nothing.
+  /// Like [#connect], but records nothing.
   Runner find(VmRegistry.Entry entry) throws IOException {
     String id = entry.id();
     if (id != null) {

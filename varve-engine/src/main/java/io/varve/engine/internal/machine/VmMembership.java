@@ -13,7 +13,7 @@ import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Which disks belong to which VM, according to the [VmCatalog]. Asks no VM.
+/// Maps disks to VMs according to the [VmCatalog], without querying any VM.
 public final class VmMembership {
   private final Context context;
   private final VmConnections connections;
@@ -43,7 +43,7 @@ public final class VmMembership {
     return List.copyOf(names);
   }
 
-  /// Leaves out the disks of pools that are unknown, or hidden from the caller.
+  /// Lists a VM's disks, omitting those in pools that are unknown, or hidden from the caller.
   public VmDirectory.Listing of(VmRegistry.Entry vm) {
     List<String> disks = new ArrayList<>();
     List<String> lost = new ArrayList<>();
@@ -64,12 +64,12 @@ public final class VmMembership {
             .flatMap(disk -> tx.pool(disk.pool()).map(pool -> pool.name() + "/" + disk.name())));
   }
 
-  /// Updates the VMs of a disk that was renamed, because a stopped QEMU cannot be asked. A VM with
-  /// a lost disk keeps its record, so that the loss is still reported.
+  /// Updates the VMs of a disk that was renamed, because a stopped QEMU cannot be queried. A VM
+  /// with a lost disk keeps its record, so that the loss is still reported.
   public void recordAddresses(List<String> vms) throws IOException {
     for (String name : vms) {
       VmRegistry.Entry vm = registry.find(name).orElse(null);
-      // A guest finds a served disk by its name, and so does not follow it.
+      // A guest requests a served disk by name, so it does not follow a rename.
       if (vm == null
           || vm.isDamaged()
           || ServerAddress.is(vm.address())

@@ -71,7 +71,7 @@ record VmRecord(
         newest, rows, pools, missing, disks.stream().map(Map.Entry::getValue).toList());
   }
 
-  /// An address stays without its pool only if the id proves that the disk is in this one.
+  /// An address remains unqualified only if the id proves that the disk is in this pool.
   private static RecordedDisk disk(CatalogTx tx, PoolRow pool, VmRow.Disk disk) {
     UUID id = disk.id();
     boolean bare =

@@ -9,12 +9,12 @@ import io.varve.engine.model.VmView;
 import java.nio.file.Path;
 import java.util.List;
 
-/// Removes what a VM would reveal of [HiddenPools].
+/// Removes information about [HiddenPools] from the view of a VM.
 public final class VmRedaction {
   private VmRedaction() {}
 
-  /// A restricted view cannot tell a file of a hidden pool from any other, so it shows only the
-  /// device of each disk outside its pools.
+  /// A restricted view cannot distinguish a file of a hidden pool from any other, so it shows only
+  /// the device of each disk outside its pools.
   public static VmView redact(Context context, VmView vm) {
     if (!context.rows().isRestricted()) {
       return vm;

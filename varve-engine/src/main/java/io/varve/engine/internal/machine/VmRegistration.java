@@ -19,9 +19,9 @@ import java.util.List;
 /// other's journal entries.
 public final class VmRegistration {
   /// How long a QEMU that has just started may take to open its monitor.
-  private static final Duration START = Duration.ofSeconds(2);
+  private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(2);
 
-  private static final Duration STEP = Duration.ofMillis(50);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
   private final Context context;
   private final VmConnector connector;
@@ -35,7 +35,7 @@ public final class VmRegistration {
     VmRegistry registry = connector.registry();
     boolean expected = registry.isExpected(vm.name());
     if (expected || registry.find(vm.name()).map(VmRegistry.Entry::isDamaged).orElse(true)) {
-      requireOther(vm, disks(vm));
+      requireNotRegistered(vm, disks(vm));
     }
     if (expected) {
       registry.move(vm);
@@ -44,9 +44,9 @@ public final class VmRegistration {
     }
   }
 
-  /// The writable disks of a running VM; none if it does not answer.
+  /// The writable disks of a running VM; empty if it does not respond.
   private List<VmDisk> disks(VmRegistry.Entry vm) throws IOException {
-    for (long left = START.dividedBy(STEP); ; left--) {
+    for (long left = STARTUP_TIMEOUT.dividedBy(POLL_INTERVAL); ; left--) {
       try (Runner runner = connector.open(vm)) {
         return running(runner);
       } catch (VmGoneException _) {
@@ -56,7 +56,7 @@ public final class VmRegistration {
       } catch (VmException _) {
         return List.of();
       }
-      Waits.pause(context.config(), STEP);
+      Waits.pause(context.config(), POLL_INTERVAL);
     }
   }
 
@@ -68,8 +68,9 @@ public final class VmRegistration {
     return disks;
   }
 
-  /// Two VMs never write to one file at a time: a VM that has a disk of this one is this one.
-  private void requireOther(VmRegistry.Entry vm, List<VmDisk> disks) throws IOException {
+  /// Two VMs never write to the same file at once, so a registered VM that has one of these disks
+  /// open is the same VM.
+  private void requireNotRegistered(VmRegistry.Entry vm, List<VmDisk> disks) throws IOException {
     for (VmRegistry.Entry known : connector.registry().all()) {
       if (!known.name().equals(vm.name()) && (hasAddress(known, vm) || hasAny(known, disks))) {
 
@@ -111,7 +112,7 @@ public final class VmRegistration {
         }
       }
     } catch (VmException _) {
-      // The new VM has just answered, so this is not the same one.
+      // The new VM has just responded, so this is not the same one.
     }
     return false;
   }

@@ -22,8 +22,8 @@ import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// The VMs that this home can reach, and how. What a VM consists of is asked each time, and
-/// recorded in the [VmCatalog] for when it cannot be asked.
+/// The VMs that this home can reach, and their addresses. A VM is queried for its disks each time,
+/// and the result is recorded in the [VmCatalog] for use while it is unreachable.
 ///
 /// Thread-safe and safe between processes. Listing the connected VMs reads no pool.
 public final class VmRegistry {
@@ -33,7 +33,7 @@ public final class VmRegistry {
   private final VmConnections connections;
   private final VmCatalog catalog;
 
-  /// A VM by name.
+  /// A registered VM.
   ///
   /// @param address `scheme:where`, see [io.varve.engine.vm.VmLink]; empty if this home has no
   ///   connection to it
@@ -51,7 +51,7 @@ public final class VmRegistry {
       return disks.get();
     }
 
-    /// The address of the program that runs its guest, also if Varve serves its disks.
+    /// The VM's address in its hypervisor, even if Varve serves its disks.
     public String guestAddress() {
       GuestAddress served = GuestAddress.parse(address);
       return served == null ? address : served.guest();
@@ -124,7 +124,7 @@ public final class VmRegistry {
         .map(address -> new Entry(vm.name(), address, vm.identity(), () -> catalog.disks(vm)));
   }
 
-  /// Finds a connected VM. Varve's own server is found by its address.
+  /// Finds a connected VM. `varve serve` is found by its address.
   public Optional<Entry> find(String name) throws IOException {
     if (ServerAddress.is(name)) {
       return Optional.of(new Entry(name, name));
@@ -147,9 +147,9 @@ public final class VmRegistry {
         .orElseThrow(() -> notFound(name));
   }
 
-  /// Finds a connected VM, whoever the caller is.
+  /// Finds a connected VM, regardless of the caller's pool restrictions.
   ///
-  /// @throws RefusedException if only a pool has the VM
+  /// @throws RefusedException if a pool lists the VM, but this home has no connection to it
   public Entry require(String name) throws IOException {
     Optional<Entry> connected = find(name);
     Entry entry = connected.isPresent() ? connected.get() : requireListed(name);
@@ -192,7 +192,7 @@ public final class VmRegistry {
 
     try {
       connections.create(VmConnection.named(entry.name()).withAddress(entry.address(), null));
-      // An interrupted rename may have left those of another VM.
+      // An interrupted rename may have left the path lists of another VM.
       connections.deletePaths(entry.name());
     } catch (FileAlreadyExistsException _) {
       throw new AlreadyExistsException(
@@ -202,7 +202,7 @@ public final class VmRegistry {
     }
   }
 
-  /// Adds a clone that its user starts, with a provisional address until [#move].
+  /// Adds a clone that the user starts manually, with a provisional address until [#move].
   ///
   /// @param files that were created for it
   public void expect(Entry clone, List<VmFile> files) throws IOException {
@@ -227,7 +227,7 @@ public final class VmRegistry {
     AtomicFile.of(file).write(VmConnections.readOrEmpty(file).with(EXPECTED, false).encode());
   }
 
-  /// The files besides its disks that were created for a clone which its user starts.
+  /// The files besides its disks that were created for a clone that the user starts manually.
   public List<Path> createdFiles(String name) throws IOException {
     Args args = VmConnections.readOrEmpty(connections.clone(name));
     List<Path> files = new ArrayList<>();
@@ -262,7 +262,7 @@ public final class VmRegistry {
     catalog.recordDisks(connection(name), disks);
   }
 
-  /// Records where a VM has its other files. A revert writes to these paths, so they are never
+  /// Records the paths of a VM's state files. A revert writes to these paths, so they are never
   /// taken from a pool.
   public void recordFiles(String name, List<VmFile> files) throws IOException {
     Args args = new Args();
@@ -273,7 +273,7 @@ public final class VmRegistry {
     }
   }
 
-  /// Where a VM had one of its other files; empty if that was never recorded.
+  /// The recorded path of one of a VM's state files; empty if it was never recorded.
   public Optional<Path> filePath(String name, String file) throws IOException {
     return Optional.ofNullable(
             VmConnections.readOrEmpty(connections.ownFiles(name)).textOrNull(file))

@@ -165,7 +165,8 @@ final class VmRows {
     return references;
   }
 
-  /// Gives the rows of a VM a schedule, or none, and one revision.
+  /// Sets or clears the schedule in all rows of a VM, and advances the revision of the current
+  /// ones.
   void writeSchedule(VmRecord record, @Nullable String schedule) {
     rewrite(record, Objects.requireNonNull(record.newest()).name(), schedule);
   }

@@ -214,7 +214,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     steps.commit(_ -> {});
   }
 
-  /// Any command that creates a disk recovers this operation, and continues if it is busy.
+  /// Reports any failure as busy: every command that creates a disk recovers this operation, and
+  /// must be able to continue if recovery fails.
   @Override
   public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
     try {
@@ -367,7 +368,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     }
   }
 
-  /// False only if the disk provably is as the operation created it.
+  /// False only if the disk is provably unchanged since the operation created it.
   private boolean mayBeUsed(Batch batch, String clone, Resolver.Found disk) throws IOException {
     UUID id = disk.disk().id();
     int index = batch.disksOf(clone).indexOf(id);
@@ -417,7 +418,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     return false;
   }
 
-  /// A lasting refusal, such as a hold, must not keep the intent forever.
+  /// A permanent refusal, such as a hold, only warns, so that the intent does not remain forever.
   private void deleteSnapshotOrWarn(Batch batch, boolean merge) {
     try {
       deleteSnapshot(batch, merge);
@@ -433,7 +434,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     context.config().progress().warning(message);
   }
 
-  /// Those of these disks that exist.
+  /// Resolves disk IDs, omitting the disks that do not exist.
   private List<Resolver.Found> find(List<UUID> ids) {
     return context.read(tx -> {
       List<Resolver.Found> found = new ArrayList<>();

@@ -72,12 +72,12 @@ import org.jspecify.annotations.Nullable;
 /// | paused | any | resumes the guest, if this operation has paused it |
 /// | off | are not reverted | starts it again, if it was running |
 /// | off | are reverted, and unchanged since | runs the remaining steps |
-/// | other | other | does nothing: its user has taken over |
+/// | other | other | does nothing: the user has intervened |
 public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   /// @param layer the first disk's active layer before the revert
   /// @param keep the snapshot that is taken before the guest is powered off
   /// @param pauses the guest is running, and is paused for that snapshot
-  /// @param running the VM is powered off
+  /// @param running the VM was running, so the revert powers it off
   /// @param served the disks that stay served if the definition is restored
   record Reverting(
       String vm,
@@ -95,7 +95,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   private static final Duration POLL = Duration.ofMillis(50);
 
-  /// A server awaits a client for 30 seconds after it has reopened a disk.
+  /// Allows for the 30 seconds that a server waits for a client after it has reopened a disk.
   private static final int MAX_POLLS = 700;
 
   private final OperationRunner operations;
@@ -134,7 +134,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     return true;
   }
 
-  /// Checks what the plan cannot, and returns the changes to the stored definition.
+  /// Runs the checks that need I/O and so are not part of the plan, and returns the changes to the
+  /// stored definition.
   List<VmCloneChange> check(RevertPlan plan, String snapshot, Spec spec) throws IOException {
     Machine machine = plan.machine();
     String keepAs = spec.keepAs();
@@ -166,7 +167,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   /// Returns warnings.
   ///
-  /// @param changes receives those of the stored definition
+  /// @param changes receives the changes to the stored definition
   List<String> run(
       Machine machine,
       RevertPlan plan,
@@ -272,9 +273,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         .toList();
   }
 
-  /// The restored definition opens files. The disks that the VM has served now stay served.
+  /// Restores the definition, which names files, and then switches the disks that are currently
+  /// served back to the server.
   ///
-  /// @param before those that it had served before an interrupted call
+  /// @param before the disks that were served before an interrupted call
   private List<VmCloneChange> define(Reverting it, List<Served> before) throws IOException {
     Machine machine = disks.of(it.vm);
     Coverage coverage = snapshots.coverage(it.vm, machine.found(), it.snapshot);

@@ -40,8 +40,8 @@ public final class ComputeVmSnapshots {
   private final LoadInside loadInside;
   private final RestartInside restartInside;
   private final VmSnapshots snapshots;
-  private final VmStateCapture notes;
-  private final VmFileRestore former;
+  private final VmStateCapture stateCapture;
+  private final VmFileRestore fileRestore;
 
   public ComputeVmSnapshots(
       Context context,
@@ -50,8 +50,8 @@ public final class ComputeVmSnapshots {
       RevertInside revertInside,
       LoadInside loadInside,
       RestartInside restartInside,
-      VmFileRestore former,
-      VmStateCapture notes,
+      VmFileRestore fileRestore,
+      VmStateCapture stateCapture,
       VmSnapshots snapshots) {
     this.context = context;
     this.connector = connector;
@@ -60,8 +60,8 @@ public final class ComputeVmSnapshots {
     this.loadInside = loadInside;
     this.restartInside = restartInside;
     this.snapshots = snapshots;
-    this.notes = notes;
-    this.former = former;
+    this.stateCapture = stateCapture;
+    this.fileRestore = fileRestore;
   }
 
   /// True if these disks use compute snapshots, false if they use storage snapshots.
@@ -89,13 +89,14 @@ public final class ComputeVmSnapshots {
         .toList();
   }
 
-  /// Takes a snapshot of each disk; the name is free. With memory, no other disk is written to.
+  /// Takes a snapshot of each disk. The caller has checked that the name is unused and, if memory
+  /// is saved, that the VM writes to no other disk.
   SwitchOutcome take(
       String vm,
       List<Resolver.Found> disks,
       String name,
       VmSnapshotSpec spec,
-      Machine own,
+      Machine machine,
       PendingRemark remark)
       throws IOException {
     if (spec.memory()) {
@@ -109,8 +110,8 @@ public final class ComputeVmSnapshots {
     for (Resolver.Found disk : disks) {
       Policy.require(context, disk.site(), Verb.COMPUTE_SNAPSHOT);
     }
-    if (!own.runs()) {
-      return takeAtRest(vm, disks, name, own.atRest(), remark);
+    if (!machine.runs()) {
+      return takeOffline(vm, disks, name, machine.atRest(), remark);
     }
     try (Runner runner = connector.connect(vm)) {
       return take(runner, live(runner, disks), name, spec, remark);
@@ -122,7 +123,7 @@ public final class ComputeVmSnapshots {
       throws IOException {
     connector.registry().recordFiles(runner.name(), runner.vm().files());
     List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
-    VmStateCapture.Draft state = notes.ofRunning(runner, found, name, spec.asked());
+    VmStateCapture.Draft state = stateCapture.ofRunning(runner, found, name, spec.asked());
     SwitchOutcome outcome =
         takeInside.take(
             runner,
@@ -139,10 +140,10 @@ public final class ComputeVmSnapshots {
     return outcome.and(state.troubles());
   }
 
-  private SwitchOutcome takeAtRest(
+  private SwitchOutcome takeOffline(
       String vm, List<Resolver.Found> disks, String name, Consistency reached, PendingRemark remark)
       throws IOException {
-    VmStateCapture.Draft state = notes.ofOff(vm, disks, name, reached);
+    VmStateCapture.Draft state = stateCapture.ofOff(vm, disks, name, reached);
     takeInside.takeAtRest(disks, name, remark, state);
     return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
@@ -171,13 +172,13 @@ public final class ComputeVmSnapshots {
     if (!runs) {
       ReturnFiles files = ReturnFiles.NONE;
       if (state != null) {
-        List<VmFile> places = former.places(vm, state);
-        files = new ReturnFiles(VmFileRestore.changed(places, state), null);
-        warnings.addAll(VmFileRestore.unplaced(places, state));
+        List<VmFile> destinations = fileRestore.places(vm, state);
+        files = new ReturnFiles(VmFileRestore.changed(destinations, state), null);
+        warnings.addAll(VmFileRestore.unplaced(destinations, state));
       }
       if (spec.keepAs() != null) {
         warnings.addAll(
-            takeAtRest(vm, disks, spec.keepAs(), Consistency.OFF, PendingRemark.NONE).troubles());
+            takeOffline(vm, disks, spec.keepAs(), Consistency.OFF, PendingRemark.NONE).troubles());
       }
       revertInside.revert(disks, name, files);
       return warnings;

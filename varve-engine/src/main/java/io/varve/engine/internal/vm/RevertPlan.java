@@ -129,7 +129,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
                   + " instead: varve clone fast %s@%s NEW.")
               .formatted(target.disks.getFirst().address(), target.name));
     }
-    // The server resets a guest only if it reverts all its disks, and nobody else reverts any.
+    // The server resets a guest only if it reverts all its disks, and no other writer reverts any.
     boolean oneWriter =
         vm.isServed()
             ? target.others.isEmpty()

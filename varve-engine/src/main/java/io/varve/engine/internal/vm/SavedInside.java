@@ -16,15 +16,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/// A snapshot that all disks of a VM have inside their images.
+/// A compute snapshot that all disks of a VM have.
 ///
 /// @param disks the one whose image has the memory comes first
-/// @param memoryBytes 0 if no memory was kept, or the disks have snapshots of several instants
+/// @param memoryBytes 0 if no memory was saved, or the disks' snapshots were taken at different
+///   times
 record SavedInside(String name, List<Resolver.Found> disks, long memoryBytes) {
   /// @throws io.varve.engine.NotFoundException if a disk lacks it
   static SavedInside of(Context context, List<Resolver.Found> disks, String name)
       throws IOException {
-    List<Resolver.Found> order = new ArrayList<>();
+    List<Resolver.Found> ordered = new ArrayList<>();
     Set<Instant> instants = new HashSet<>();
     long memory = 0;
     for (Resolver.Found disk : disks) {
@@ -34,9 +35,9 @@ record SavedInside(String name, List<Resolver.Found> disks, long memoryBytes) {
         InternalSnapshot entry = ComputeSnapshots.find(layer, name, address);
         instants.add(entry.takenAt());
         memory += entry.vmStateSize();
-        order.add(entry.vmStateSize() > 0 ? 0 : order.size(), disk);
+        ordered.add(entry.vmStateSize() > 0 ? 0 : ordered.size(), disk);
       }
     }
-    return new SavedInside(name, order, instants.size() == 1 ? memory : 0);
+    return new SavedInside(name, ordered, instants.size() == 1 ? memory : 0);
   }
 }

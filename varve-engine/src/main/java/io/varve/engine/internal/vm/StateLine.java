@@ -19,10 +19,10 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Which snapshot of a disk stands on which.
+/// The ancestry of one disk's snapshots.
 ///
-/// @param beneath the next one beneath each, by name; none for the first
-/// @param here what the disk itself stands on, or null
+/// @param beneath the parent of each snapshot, by name; a root has no entry
+/// @param here the parent snapshot of the disk's current state, or null
 record StateLine(Map<String, String> beneath, @Nullable String here) {
   static StateLine of(Context context, SnapshotViews snapshotViews, Resolver.Found disk)
       throws IOException {
@@ -39,15 +39,15 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
     rows.forEach(row -> names.put(row.layer(), row.name()));
     Map<String, String> beneath = new HashMap<>();
     for (SnapshotRow row : rows) {
-      String name = below(layers, names, row.layer());
+      String name = nearestAncestor(layers, names, row.layer());
       if (name != null) {
         beneath.put(row.name(), name);
       }
     }
-    return new StateLine(beneath, below(layers, names, disk.disk().activeLayer()));
+    return new StateLine(beneath, nearestAncestor(layers, names, disk.disk().activeLayer()));
   }
 
-  private static @Nullable String below(
+  private static @Nullable String nearestAncestor(
       Map<UUID, LayerRow> layers, Map<UUID, String> names, UUID start) {
     LayerRow at = layers.get(start);
     while (at != null && at.parent() != null) {
@@ -77,13 +77,14 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
   ///
   /// @param disks by address
   /// @param excluded for each snapshot of the VM, the disks that are not part of it
-  /// @param above the snapshot whose ancestor is wanted, or null for the current state
+  /// @param snapshot the snapshot whose ancestor is wanted, or null for the current state
   static @Nullable String common(
-      Map<String, StateLine> disks, Map<String, List<String>> excluded, @Nullable String above) {
+      Map<String, StateLine> disks, Map<String, List<String>> excluded, @Nullable String snapshot) {
     Map<String, Set<String>> ancestors = new LinkedHashMap<>();
-    disks.forEach((disk, line) -> ancestors.put(disk, new LinkedHashSet<>(line.all(above))));
-    if (above != null) {
-      excluded.getOrDefault(above, List.of()).forEach(ancestors::remove);
+    disks.forEach(
+        (disk, line) -> ancestors.put(disk, new LinkedHashSet<>(line.ancestorsOf(snapshot))));
+    if (snapshot != null) {
+      excluded.getOrDefault(snapshot, List.of()).forEach(ancestors::remove);
     }
     return ancestors.values().stream()
         .flatMap(Set::stream)
@@ -97,11 +98,11 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
         .orElse(null);
   }
 
-  /// What lies beneath, the nearest first.
-  private List<String> all(@Nullable String above) {
+  /// The ancestors of a snapshot, or of the current state if it is null, nearest first.
+  private List<String> ancestorsOf(@Nullable String snapshot) {
     List<String> names = new ArrayList<>();
     Set<String> seen = new HashSet<>();
-    String name = above == null ? here : beneath.get(above);
+    String name = snapshot == null ? here : beneath.get(snapshot);
     while (name != null && seen.add(name)) {
       names.add(name);
       name = beneath.get(name);

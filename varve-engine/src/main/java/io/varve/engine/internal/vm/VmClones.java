@@ -255,8 +255,8 @@ final class VmClones {
     return batch.taken() && batch.full() ? deleteSnapshot(batch, outcomes) : outcomes;
   }
 
-  /// A file of the clone remains after `vm delete`, which leaves UEFI variables to the program that
-  /// runs the VM.
+  /// The UEFI variables of a deleted VM with this name may still exist, because `vm delete` without
+  /// `--undefine` leaves those of a defined VM to its hypervisor.
   private static void requireFree(List<CloneVm.Firmware> files, String name) {
     for (CloneVm.Firmware file : files) {
       if (Files.exists(file.own(), LinkOption.NOFOLLOW_LINKS)) {
@@ -380,7 +380,8 @@ final class VmClones {
     return defined ? address : null;
   }
 
-  /// Full clones do not need the snapshot that was taken for them, and succeed even if it stays.
+  /// Full clones do not need the snapshot that was taken for them, and succeed even if it cannot be
+  /// deleted.
   private List<VmCloneOutcome> deleteSnapshot(CloneVm.Batch batch, List<VmCloneOutcome> made) {
     try {
       operation.deleteSnapshot(batch, true);

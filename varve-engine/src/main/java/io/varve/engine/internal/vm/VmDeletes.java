@@ -54,8 +54,8 @@ public final class VmDeletes {
   private final ServedFiles servedFiles;
   private final VmDisks disks;
   private final VmSnapshots states;
-  private final DisksImpl ofDisks;
-  private final SnapshotDeletes ofSnapshots;
+  private final DisksImpl diskOperations;
+  private final SnapshotDeletes snapshotDeletes;
 
   public VmDeletes(
       Context context,
@@ -63,9 +63,9 @@ public final class VmDeletes {
       OperationRunner operations,
       VmConnector connector,
       DeleteInside deleteInside,
-      SnapshotDeletes ofSnapshots,
+      SnapshotDeletes snapshotDeletes,
       ServedFiles servedFiles,
-      DisksImpl ofDisks,
+      DisksImpl diskOperations,
       VmDisks disks,
       VmSnapshots states) {
     this.context = context;
@@ -76,22 +76,22 @@ public final class VmDeletes {
     this.servedFiles = servedFiles;
     this.disks = disks;
     this.states = states;
-    this.ofDisks = ofDisks;
-    this.ofSnapshots = ofSnapshots;
+    this.diskOperations = diskOperations;
+    this.snapshotDeletes = snapshotDeletes;
   }
 
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
     for (DiskAddress disk : disks.look(vm).addresses()) {
       if (states.has(resolver.disk(disk), snapshot)) {
-        previews.put(disk, ofSnapshots.preview(List.of(disk.at(snapshot))));
+        previews.put(disk, snapshotDeletes.preview(List.of(disk.at(snapshot))));
       }
     }
     requireAny(vm, snapshot, previews.size());
     return previews;
   }
 
-  /// Under the locks of all disks. Some of them may have lost the snapshot before.
+  /// Locks all disks and deletes the snapshot from those that still have it.
   Map<DiskAddress, DeleteOutcome> deleteState(String vm, String snapshot, @Nullable Duration grace)
       throws IOException {
     if (grace != null) {
@@ -104,26 +104,26 @@ public final class VmDeletes {
           for (Resolver.Found disk : all) {
             if (states.has(disk, snapshot)) {
               DiskAddress address = DiskAddress.parse(disk.address());
-              ofSnapshots.requireDeletable(disk, List.of(address.at(snapshot)), grace);
+              snapshotDeletes.requireDeletable(disk, List.of(address.at(snapshot)), grace);
               having.put(address, disk);
             }
           }
           requireAny(vm, snapshot, having.size());
-          Map<DiskAddress, DeleteOutcome> outcomes = deleteAtOnce(vm, having, snapshot);
+          Map<DiskAddress, DeleteOutcome> outcomes = deleteFromAllImages(vm, having, snapshot);
           if (!outcomes.isEmpty()) {
             return outcomes;
           }
           for (Map.Entry<DiskAddress, Resolver.Found> disk : having.entrySet()) {
             List<DiskAddress> one = List.of(disk.getKey().at(snapshot));
-            outcomes.put(disk.getKey(), ofSnapshots.delete(disk.getValue(), one, grace));
+            outcomes.put(disk.getKey(), snapshotDeletes.delete(disk.getValue(), one, grace));
           }
           return outcomes;
         });
   }
 
-  /// Lets a running VM delete the snapshot if it can only do so for all images together. An empty
-  /// result means that nothing was done.
-  private Map<DiskAddress, DeleteOutcome> deleteAtOnce(
+  /// Asks a running VM to delete the snapshot, if its hypervisor can only delete it from all images
+  /// at once. An empty result means that nothing was done.
+  private Map<DiskAddress, DeleteOutcome> deleteFromAllImages(
       String vm, Map<DiskAddress, Resolver.Found> disks, String snapshot) throws IOException {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
     if (disks.values().stream().anyMatch(disk -> disk.site().virtual())) {
@@ -137,7 +137,7 @@ public final class VmDeletes {
       List<InternalSnapshot> snapshots = new ArrayList<>();
       for (Map.Entry<DiskAddress, Resolver.Found> disk : disks.entrySet()) {
         live.add(LiveDisk.of(context, runner, disk.getValue()));
-        snapshots.add(ofSnapshots.internal(disk.getValue(), disk.getKey().at(snapshot)));
+        snapshots.add(snapshotDeletes.internal(disk.getValue(), disk.getKey().at(snapshot)));
       }
       List<DeleteOutcome> deleted = deleteInside.delete(runner, live, snapshots);
       for (LiveDisk disk : live) {
@@ -165,17 +165,17 @@ public final class VmDeletes {
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
     connector.registry().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (Resolver.Found disk : ofVmAtRest(connector.registry().require(vm))) {
+    for (Resolver.Found disk : disksOfStoppedVm(connector.registry().require(vm))) {
       DiskAddress address = DiskAddress.parse(disk.address());
       previews.put(address, preview(address));
     }
     return previews;
   }
 
-  /// A disk that cannot be read can be deleted all the same.
+  /// A disk that cannot be read can still be deleted.
   private DeletePreview preview(DiskAddress disk) {
     try {
-      return ofDisks.previewDelete(disk, true);
+      return diskOperations.previewDelete(disk, true);
     } catch (DamagedException e) {
       String note = "the space it frees is unknown: " + e.reason();
       return new DeletePreview(List.of(), 0, 0, 0, 0, List.of(), List.of(), List.of(note));
@@ -192,12 +192,12 @@ public final class VmDeletes {
     VmRegistry.Entry entry = connector.registry().require(vm);
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
-    List<Resolver.Found> own = ofVmAtRest(entry);
+    List<Resolver.Found> own = disksOfStoppedVm(entry);
     for (Resolver.Found disk : own) {
       requireUnused(vm, disk);
       requireNotShared(vm, disk);
-      ofDisks.requireDeletable(disk, true);
-      ofDisks.requireGrace(disk, spec.grace());
+      diskOperations.requireDeletable(disk, true);
+      diskOperations.requireGrace(disk, spec.grace());
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
@@ -206,7 +206,7 @@ public final class VmDeletes {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
     for (Resolver.Found disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
-      outcomes.put(address, ofDisks.delete(address, true, spec.grace()));
+      outcomes.put(address, diskOperations.delete(address, true, spec.grace()));
     }
     if (spec.undefine()) {
       undefine(vm, true);
@@ -261,8 +261,8 @@ public final class VmDeletes {
         "Omit --undefine.");
   }
 
-  /// The disks that it writes to while it runs, as far as they are in pools.
-  private List<Resolver.Found> ofVmAtRest(VmRegistry.Entry entry) throws IOException {
+  /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
+  private List<Resolver.Found> disksOfStoppedVm(VmRegistry.Entry entry) throws IOException {
     List<Resolver.Found> own = new ArrayList<>();
     try (Runner runner = connector.connectGuest(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {

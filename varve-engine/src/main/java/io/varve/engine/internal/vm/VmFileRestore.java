@@ -39,10 +39,10 @@ public final class VmFileRestore {
 
   static void requireSame(List<VmFile> now, String vm, String snapshot, SavedVmState state)
       throws IOException {
-    for (VmFile kept : state.files()) {
+    for (VmFile saved : state.files()) {
       Optional<VmFile> file =
-          now.stream().filter(each -> each.name().equals(kept.name())).findFirst();
-      if (file.isPresent() && Files.mismatch(file.get().file(), kept.file()) >= 0) {
+          now.stream().filter(each -> each.name().equals(saved.name())).findFirst();
+      if (file.isPresent() && Files.mismatch(file.get().file(), saved.file()) >= 0) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
             "%s of VM '%s' has changed since @%s, and a reset does not restore it"
@@ -54,34 +54,34 @@ public final class VmFileRestore {
 
   /// The saved files that differ from the current ones, by destination. A path whose folder is gone
   /// is skipped, because the VM cannot use it.
-  static Map<Path, Path> changed(List<VmFile> places, SavedVmState state) throws IOException {
+  static Map<Path, Path> changed(List<VmFile> destinations, SavedVmState state) throws IOException {
     Map<Path, Path> changed = new HashMap<>();
-    for (VmFile kept : state.files()) {
-      for (VmFile place : places) {
-        Path file = place.file();
-        boolean same = Files.exists(file) && Files.mismatch(file, kept.file()) < 0;
-        if (place.name().equals(kept.name())
+    for (VmFile saved : state.files()) {
+      for (VmFile destination : destinations) {
+        Path file = destination.file();
+        boolean same = Files.exists(file) && Files.mismatch(file, saved.file()) < 0;
+        if (destination.name().equals(saved.name())
             && !same
             && Files.isDirectory(file.resolveSibling("."))) {
           ReturnFiles.requireUnused(file);
-          changed.put(file, kept.file());
+          changed.put(file, saved.file());
         }
       }
     }
     return changed;
   }
 
-  /// A warning for each file of the snapshot that [#changed] has no place for.
-  static List<String> unplaced(List<VmFile> places, SavedVmState state) throws IOException {
+  /// A warning for each file of the snapshot for which [#changed] has no destination.
+  static List<String> unplaced(List<VmFile> destinations, SavedVmState state) throws IOException {
     return state.files().stream()
-        .filter(kept ->
-            places.stream()
-                .noneMatch(place ->
-                    place.name().equals(kept.name())
-                        && Files.isDirectory(place.file().resolveSibling("."))))
-        .map(kept ->
+        .filter(saved ->
+            destinations.stream()
+                .noneMatch(destination ->
+                    destination.name().equals(saved.name())
+                        && Files.isDirectory(destination.file().resolveSibling("."))))
+        .map(saved ->
             "%s was not restored, because the VM has no such file now. The snapshot's copy is %s."
-                .formatted(kept.name(), kept.file()))
+                .formatted(saved.name(), saved.file()))
         .toList();
   }
 
@@ -90,14 +90,14 @@ public final class VmFileRestore {
     try (Runner runner = connector.connectGuest(vm)) {
       return runner.vm().files();
     } catch (VmGoneException _) {
-      List<VmFile> places = new ArrayList<>();
-      for (VmFile kept : state.files()) {
+      List<VmFile> destinations = new ArrayList<>();
+      for (VmFile saved : state.files()) {
         connector
             .registry()
-            .filePath(vm, kept.name())
-            .ifPresent(place -> places.add(new VmFile(kept.name(), place)));
+            .filePath(vm, saved.name())
+            .ifPresent(destination -> destinations.add(new VmFile(saved.name(), destination)));
       }
-      return places;
+      return destinations;
     }
   }
 }

@@ -49,10 +49,10 @@ public final class VmRevert {
   private final RevertLive revertLive;
   private final Reaper reaper;
   private final VmSnapshots snapshots;
-  private final VmStateCapture notes;
-  private final PreRevertSnapshots left;
+  private final VmStateCapture stateCapture;
+  private final PreRevertSnapshots preRevertSnapshots;
   private final FreeNames names;
-  private final VmFileRestore former;
+  private final VmFileRestore fileRestore;
   private final VmDisks machines;
 
   public VmRevert(
@@ -63,9 +63,9 @@ public final class VmRevert {
       RevertDisk revert,
       RevertLive revertLive,
       Reaper reaper,
-      PreRevertSnapshots left,
-      VmFileRestore former,
-      VmStateCapture notes,
+      PreRevertSnapshots preRevertSnapshots,
+      VmFileRestore fileRestore,
+      VmStateCapture stateCapture,
       VmSnapshots snapshots,
       VmDisks machines) {
     this.machines = machines;
@@ -77,10 +77,10 @@ public final class VmRevert {
     this.revertLive = revertLive;
     this.reaper = reaper;
     this.snapshots = snapshots;
-    this.notes = notes;
-    this.left = left;
+    this.stateCapture = stateCapture;
+    this.preRevertSnapshots = preRevertSnapshots;
     this.names = new FreeNames(context);
-    this.former = former;
+    this.fileRestore = fileRestore;
   }
 
   /// Reverts the disks, under the locks of their families.
@@ -100,8 +100,8 @@ public final class VmRevert {
       }
     }
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
-    String abandoned = spec.keepAs() == null ? left.name(disks) : null;
-    String keepAs = spec.keepAs() == null ? abandoned : spec.keepAs();
+    String preRevertName = spec.keepAs() == null ? preRevertSnapshots.name(disks) : null;
+    String keepAs = spec.keepAs() == null ? preRevertName : spec.keepAs();
     List<String> warnings = new ArrayList<>();
     if (runs) {
       try (Runner runner = connector.connect(vm)) {
@@ -111,41 +111,44 @@ public final class VmRevert {
           live.add(LiveDisk.of(context, runner, disk));
         }
         VmStateCapture.Draft kept =
-            keepAs == null ? null : notes.ofRunning(runner, disks, keepAs, Consistency.CRASH);
+            keepAs == null
+                ? null
+                : stateCapture.ofRunning(runner, disks, keepAs, Consistency.CRASH);
         revertLive.revert(runner, live, targets, keepAs, kept);
         if (kept != null) {
           warnings.addAll(kept.troubles());
         }
       }
     } else {
-      List<VmFile> places = state == null ? List.of() : former.places(vm, state);
+      List<VmFile> destinations = state == null ? List.of() : fileRestore.places(vm, state);
       if (state != null) {
-        warnings.addAll(VmFileRestore.unplaced(places, state));
+        warnings.addAll(VmFileRestore.unplaced(destinations, state));
       }
       ReturnFiles files =
           new ReturnFiles(
-              state == null ? Map.of() : VmFileRestore.changed(places, state),
+              state == null ? Map.of() : VmFileRestore.changed(destinations, state),
               keepAs == null
                   ? null
-                  : (id, noted) -> notes.beforeRevert(id, vm, disks, noted, places));
+                  : (id, journalArgs) ->
+                      stateCapture.beforeRevert(id, vm, disks, journalArgs, destinations));
       revert.revertAll(disks, targets, keepAs, files);
     }
-    left.endUnder(abandoned, disks);
+    preRevertSnapshots.endUnder(preRevertName, disks);
     for (Resolver.Found disk : disks) {
       reaper.collect(disk.site(), disk.disk().family(), false);
     }
     return warnings;
   }
 
-  /// Refuses a reset by the server where the VM's own files have changed since the snapshot.
+  /// Refuses a reset by the server if the VM's state files have changed since the snapshot.
   void requireSameFiles(String vm, List<Resolver.Found> disks, String snapshot) throws IOException {
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
     if (state != null && !state.files().isEmpty()) {
-      VmFileRestore.requireSame(former.places(vm, state), vm, snapshot, state);
+      VmFileRestore.requireSame(fileRestore.places(vm, state), vm, snapshot, state);
     }
   }
 
-  /// Resumes a VM from the memory of the snapshot that its disks are at.
+  /// Resumes a VM from the memory of the snapshot that backs its unchanged disks.
   void resume(String vm) throws IOException {
     Machine machine = machines.of(vm);
     if (ComputeVmSnapshots.isFor(vm, machine.found())) {
@@ -181,7 +184,7 @@ public final class VmRevert {
     try (Runner runner = connector.connectGuest(vm)) {
       return runner.vm().state() == VmState.OFF && !runner.vm().served().isEmpty();
     } catch (VmGoneException _) {
-      // Loading the memory reports it.
+      // The error is reported when the memory is loaded.
       return false;
     }
   }

@@ -120,7 +120,7 @@ record VmRollbacksImpl(
       VmView view =
           views.view(connector.registry().require(vm)).withExcluded(plan.machine().excluded());
       if (step == Step.SERVER_RESET) {
-        // Its guest asks for the disks once it boots.
+        // The guest reconnects to its disks only once it boots.
         view = view.withStatus(VmStatus.valueOf(machine.state().name()));
       } else if (!warnings.isEmpty()) {
         view = view.withProblem(String.join(" ", warnings));

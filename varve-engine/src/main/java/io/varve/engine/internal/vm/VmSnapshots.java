@@ -53,10 +53,10 @@ public final class VmSnapshots {
     this.states = new VmStates(context);
   }
 
-  /// The VM's snapshots by time: names that all disks have, snapshots of the VM that some current
-  /// disks are not part of, and those of which a disk has lost its part.
+  /// The VM's snapshots, oldest first. They include names that all disks have, VM snapshots that do
+  /// not cover some current disks, and VM snapshots that were deleted from some of their disks.
   ///
-  /// @param byMember from [#byMember]; one serves all VMs of a list
+  /// @param byMember the result of [#byMember], which can be reused for all VMs of a list
   List<VmSnapshotView> of(List<Resolver.Found> disks, Map<UUID, SavedVmState> byMember)
       throws IOException {
     if (disks.isEmpty()) {
@@ -82,11 +82,11 @@ public final class VmSnapshots {
       }
     }
     views = inTree(disks, views);
-    Set<UUID> there = new LinkedHashSet<>();
-    own.forEach(each -> each.values().forEach(named -> there.add(named.id)));
+    Set<UUID> existing = new LinkedHashSet<>();
+    own.forEach(each -> each.values().forEach(named -> existing.add(named.id)));
     for (SavedVmState state :
-        there.stream().map(byMember::get).filter(Objects::nonNull).distinct().toList()) {
-      String lost = shown.contains(state) ? null : lost(state, there);
+        existing.stream().map(byMember::get).filter(Objects::nonNull).distinct().toList()) {
+      String lost = shown.contains(state) ? null : lost(state, existing);
       if (lost != null) {
         views.add(view(state, state.record().name(), lost, 0));
       }
@@ -188,10 +188,11 @@ public final class VmSnapshots {
     }
     Map<String, List<String>> excluded = new HashMap<>();
     views.forEach(view -> excluded.put(view.name(), view.excluded()));
-    String here = StateLine.common(lines, excluded, null);
+    String currentName = StateLine.common(lines, excluded, null);
     return views.stream()
         .map(view ->
-            view.on(StateLine.common(lines, excluded, view.name()), view.name().equals(here)))
+            view.on(
+                StateLine.common(lines, excluded, view.name()), view.name().equals(currentName)))
         .collect(Collectors.toCollection(ArrayList::new));
   }
 
@@ -235,13 +236,13 @@ public final class VmSnapshots {
         .collect(Collectors.toSet());
   }
 
-  /// Names the disks that have lost their part of a state; null if it is a state of other disks, or
-  /// complete.
-  private @Nullable String lost(SavedVmState state, Set<UUID> there) {
+  /// Describes the disks from which a VM snapshot was deleted; null if it is complete, or belongs
+  /// to other disks.
+  private @Nullable String lost(SavedVmState state, Set<UUID> existing) {
 
     List<String> without =
         state.record().disks().stream()
-            .filter(member -> !there.contains(member.snapshot()))
+            .filter(member -> !existing.contains(member.snapshot()))
             .map(this::nameOf)
             .toList();
     return without.isEmpty() || without.size() == state.record().disks().size()
@@ -249,7 +250,7 @@ public final class VmSnapshots {
         : "the snapshot was deleted on " + String.join(", ", without);
   }
 
-  /// Its disk, or the device where that was deleted.
+  /// The address of the member's disk, or its device name if the disk was deleted.
   private String nameOf(StateRecord.Member member) {
     DiskRow disk = context.read(tx -> tx.disk(member.disk())).orElse(null);
     PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
@@ -266,7 +267,7 @@ public final class VmSnapshots {
     try {
       return SavedInside.of(context, disks, name).memoryBytes();
     } catch (NotFoundException | RefusedException _) {
-      // It was renamed or deleted on a disk, or several in one image have the name.
+      // It was renamed or deleted on a disk, or several snapshots in one image have this name.
       return 0;
     }
   }
@@ -279,9 +280,10 @@ public final class VmSnapshots {
         named.name, created, reached, reached, memory, List.of(), null, null, null, false);
   }
 
-  /// @param inside the size of the memory that is stored in a disk's image
+  /// @param internalMemoryBytes the size of the memory that is stored in a disk's image
   private static VmSnapshotView view(
-      SavedVmState state, String name, @Nullable String problem, long inside) throws IOException {
+      SavedVmState state, String name, @Nullable String problem, long internalMemoryBytes)
+      throws IOException {
     StateRecord record = state.record();
     Path memory = state.memory();
     return new VmSnapshotView(
@@ -289,7 +291,7 @@ public final class VmSnapshots {
         Instant.ofEpochMilli(record.takenMillis()),
         record.asked(),
         record.reached(),
-        memory == null ? inside : allocated(memory),
+        memory == null ? internalMemoryBytes : allocated(memory),
         record.files().stream().map(file -> file.name()).toList(),
         record.program(),
         problem,
@@ -303,7 +305,7 @@ public final class VmSnapshots {
     }
   }
 
-  /// The saved state of a snapshot that all disks have.
+  /// The saved VM state of a snapshot, which need not cover all these disks; empty if it has none.
   Optional<SavedVmState> state(List<Resolver.Found> disks, String name) throws IOException {
     return Optional.ofNullable(coverage(disks, named(disks), byMember(), name))
         .map(Coverage::state);

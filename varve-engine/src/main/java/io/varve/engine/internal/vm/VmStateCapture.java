@@ -28,7 +28,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Saves what a VM has besides its disks, for snapshots that do not switch it to new layers.
+/// Saves a VM's state other than its disks, for snapshots that do not switch it to new layers.
 public final class VmStateCapture {
   private final Context context;
   private final VmConnector connector;
@@ -50,7 +50,7 @@ public final class VmStateCapture {
   }
 
   /// Null for a VM that is off and has no stored definition.
-  private @Nullable Runner reach(String vm) throws IOException {
+  private @Nullable Runner connectOrNull(String vm) throws IOException {
     Runner runner = null;
     try {
       runner = connector.connectGuest(vm);
@@ -92,7 +92,7 @@ public final class VmStateCapture {
 
     @Override
     public void begin(UUID id, List<UUID> snapshots, long when) {
-      try (Runner off = running == null ? reach(vm) : null) {
+      try (Runner off = running == null ? connectOrNull(vm) : null) {
         RunningVm known = off == null ? running : off.vm();
         StateRecord record = record(id, vm, name, when, asked, known, disks, snapshots);
         VmStateWriter begun = VmStateCapture.this.begin(record, disks, known);
@@ -112,7 +112,7 @@ public final class VmStateCapture {
       }
     }
 
-    /// What could not be saved, a sentence each.
+    /// Warnings about what could not be saved, one sentence each.
     List<String> troubles() {
       return state == null
           ? failures
@@ -123,17 +123,17 @@ public final class VmStateCapture {
   /// Saves and seals the state of a VM for the snapshots that a revert is about to keep. The revert
   /// completes it.
   ///
-  /// @param noted the journal entry of each disk
+  /// @param journalArgs the journal entry of each disk
   /// @param files the VM's other files, used if it has no stored definition
   void beforeRevert(
-      UUID id, String vm, List<Resolver.Found> disks, List<Args> noted, List<VmFile> files)
+      UUID id, String vm, List<Resolver.Found> disks, List<Args> journalArgs, List<VmFile> files)
       throws IOException {
-    try (Runner runner = reach(vm)) {
+    try (Runner runner = connectOrNull(vm)) {
       RunningVm known = runner == null ? null : runner.vm();
-      Args first = noted.getFirst();
-      List<UUID> snapshots = noted.stream().map(each -> each.id("snapshot")).toList();
+      Args first = journalArgs.getFirst();
+      List<UUID> snapshots = journalArgs.stream().map(each -> each.id("snapshot")).toList();
       long when = first.number("when");
-      // The server reverts disks at rest beneath a paused guest.
+      // The VM need not be off: the server closes and reverts disks while their guest is paused.
       boolean off = known == null || known.state() == VmState.OFF;
       Consistency reached = off ? Consistency.OFF : Consistency.CRASH;
       StateRecord record =

@@ -87,9 +87,9 @@ public final class VmsImpl implements Vms {
   private final VmDisks disks;
   private final VmSnapshots snapshots;
   private final VmViews views;
-  private final VmRevert back;
+  private final VmRevert vmRevert;
   private final FreeNames names;
-  private final ComputeVmSnapshots inside;
+  private final ComputeVmSnapshots computeSnapshots;
   private final DiskMoments moments;
   private final VmDeletes deletes;
 
@@ -108,10 +108,10 @@ public final class VmsImpl implements Vms {
       ColdRevert cold,
       VmDisks disks,
       ServedFiles servedFiles,
-      VmRevert back,
+      VmRevert vmRevert,
       VmSnapshots snapshots,
       VmViews views,
-      ComputeVmSnapshots inside,
+      ComputeVmSnapshots computeSnapshots,
       VmDeletes deletes,
       VmStateCapture vmStateCapture,
       ClonesImpl clones,
@@ -128,7 +128,16 @@ public final class VmsImpl implements Vms {
     this.vmLayerCounts = vmLayerCounts;
     this.rollbacks =
         new VmRollbacksImpl(
-            context, operations, connector, disks, snapshots, back, inside, cold, views, this);
+            context,
+            operations,
+            connector,
+            disks,
+            snapshots,
+            vmRevert,
+            computeSnapshots,
+            cold,
+            views,
+            this);
     this.servedFiles = servedFiles;
     this.vmStateCapture = vmStateCapture;
     this.clones = clones;
@@ -136,15 +145,11 @@ public final class VmsImpl implements Vms {
     this.disks = disks;
     this.snapshots = snapshots;
     this.views = views;
-    this.back = back;
+    this.vmRevert = vmRevert;
     this.names = new FreeNames(context);
-    this.inside = inside;
+    this.computeSnapshots = computeSnapshots;
     this.moments = moments;
     this.deletes = deletes;
-  }
-
-  private VmConnector runners() {
-    return connector;
   }
 
   @Override
@@ -155,14 +160,14 @@ public final class VmsImpl implements Vms {
       vmRegistration.add(new VmRegistry.Entry(name, address));
       disks.settle(name);
       disks.updateAddress(name);
-      VmView view = view(runners().registry().require(name));
+      VmView view = view(connector.registry().require(name));
       if (view.status() == VmStatus.UNREACHABLE
           && view.disks().isEmpty()
           && catalog().joinByName(name)) {
-        return view(runners().registry().require(name));
+        return view(connector.registry().require(name));
       }
 
-      // A file that is no disk may belong to an unfinished operation, or to an unavailable pool.
+      // An unrecognized file may belong to an unfinished operation, or to an unavailable pool.
       List<VmDiskView> outside = new ArrayList<>();
       List<String> inPools = new ArrayList<>();
       for (VmDiskView disk : view.disks()) {
@@ -174,7 +179,7 @@ public final class VmsImpl implements Vms {
       if (answered
           && outside.stream().noneMatch(disk -> disks.isLayer(disk.file()))
           && (outside.isEmpty() || catalog().unavailable(name) == null)) {
-        runners().registry().recordDisks(name, inPools);
+        connector.registry().recordDisks(name, inPools);
       }
       return view;
     });
@@ -195,13 +200,13 @@ public final class VmsImpl implements Vms {
   }
 
   private VmCatalog catalog() {
-    return runners().registry().catalog();
+    return connector.registry().catalog();
   }
 
   @Override
   public void recover() {
     Problems.guard(() -> {
-      for (VmRegistry.Entry entry : runners().registry().all()) {
+      for (VmRegistry.Entry entry : connector.registry().all()) {
         disks.settle(entry.name());
       }
       catalog().converge(null);
@@ -212,9 +217,9 @@ public final class VmsImpl implements Vms {
   @Override
   public void remove(String name) {
     Problems.guard(() -> {
-      runners().registry().requireListed(name);
+      connector.registry().requireListed(name);
       disks.requireFinished(name);
-      runners().registry().remove(name);
+      connector.registry().remove(name);
       return true;
     });
   }
@@ -223,7 +228,7 @@ public final class VmsImpl implements Vms {
   public List<VmView> list() {
     return Problems.guard(() -> {
       disks.settle(null);
-      return views.views(runners().registry().listed());
+      return views.views(connector.registry().listed());
     });
   }
 
@@ -231,7 +236,7 @@ public final class VmsImpl implements Vms {
   public VmView show(String name) {
     return Problems.guard(() -> {
       disks.settle(null);
-      return view(runners().registry().requireListed(name));
+      return view(connector.registry().requireListed(name));
     });
   }
 
@@ -279,9 +284,9 @@ public final class VmsImpl implements Vms {
       Set<DiskAddress> excluded,
       PendingRemark remark)
       throws IOException {
-    Machine own = disks.of(name);
+    Machine machine = disks.of(name);
     List<DiskAddress> included =
-        own.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
+        machine.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
     if (included.isEmpty() || (spec.memory() && !excluded.isEmpty())) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -290,7 +295,7 @@ public final class VmsImpl implements Vms {
                   name, spec.memory() ? "all disks to save its memory" : "at least one disk"),
           "Exclude fewer disks.");
     }
-    ManagedSave saved = own.saved();
+    ManagedSave saved = machine.saved();
     if (saved != null && (spec.memory() || spec.quiesce())) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -299,21 +304,21 @@ public final class VmsImpl implements Vms {
           "Omit the option for a crash-consistent snapshot, or start the VM: "
               + saved.startCommand());
     }
-    if (!own.runs() && spec.quiesce()) {
+    if (!machine.runs() && spec.quiesce()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '" + name + "' is off, so its file systems cannot be frozen",
           "Omit --quiesce: a guest that was shut down has flushed its file systems.");
     }
-    if (own.runs() && spec.memory()) {
-      own.requireForMemory(
+    if (machine.runs() && spec.memory()) {
+      machine.requireForMemory(
           "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
     }
     return operations.onDisks(
         included,
         found -> {
-          disks.requireUnchanged(own);
-          boolean inside = ComputeVmSnapshots.isFor(name, found);
+          disks.requireUnchanged(machine);
+          boolean external = ComputeVmSnapshots.isFor(name, found);
           for (Resolver.Found disk : found) {
             names.require(disk, snapshot);
           }
@@ -322,16 +327,17 @@ public final class VmsImpl implements Vms {
           }
           List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
           sites.forEach(site -> FreeSpaceGuard.requireForLayer(context, site));
-          if (inside) {
-            SwitchOutcome outcome = this.inside.take(name, found, snapshot, spec, own, remark);
-            return outcome(name, found, snapshot, own, outcome);
+          if (external) {
+            SwitchOutcome outcome =
+                computeSnapshots.take(name, found, snapshot, spec, machine, remark);
+            return outcome(name, found, snapshot, machine, outcome);
           }
           sites.forEach(site -> Policy.require(context, site, Verb.STORAGE_SNAPSHOT));
           SwitchOutcome outcome =
-              own.runs()
-                  ? takeRunning(own, found, snapshot, spec, remark)
-                  : takeAtRest(name, found, snapshot, own.atRest(), remark);
-          return outcome(name, found, snapshot, own, outcome);
+              machine.runs()
+                  ? takeRunning(machine, found, snapshot, spec, remark)
+                  : takeOffline(name, found, snapshot, machine.atRest(), remark);
+          return outcome(name, found, snapshot, machine, outcome);
         });
   }
 
@@ -368,7 +374,7 @@ public final class VmsImpl implements Vms {
     return live;
   }
 
-  private SwitchOutcome takeAtRest(
+  private SwitchOutcome takeOffline(
       String name,
       List<Resolver.Found> found,
       String snapshot,
@@ -381,23 +387,27 @@ public final class VmsImpl implements Vms {
   }
 
   private VmSnapshotOutcome outcome(
-      String name, List<Resolver.Found> found, String snapshot, Machine own, SwitchOutcome outcome)
+      String name,
+      List<Resolver.Found> found,
+      String snapshot,
+      Machine machine,
+      SwitchOutcome outcome)
       throws IOException {
     List<Resolver.Found> now =
         found.stream()
             .map(disk -> resolver.again(disk.disk().id(), DiskAddress.parse(disk.address())))
             .toList();
     List<SnapshotView> views = snapshotViews.created(now, snapshot);
-    Consistency reached = own.runs() ? VmStateWriter.reached(outcome) : own.atRest();
+    Consistency reached = machine.runs() ? VmStateWriter.reached(outcome) : machine.atRest();
     return new VmSnapshotOutcome(
         name,
         snapshot,
         views,
-        own.excluded().stream().map(ExcludedDisk::device).toList(),
+        machine.excluded().stream().map(ExcludedDisk::device).toList(),
         reached,
         outcome.pause(),
         outcome.troubles(),
-        own.excluded());
+        machine.excluded());
   }
 
   @Override
@@ -449,8 +459,8 @@ public final class VmsImpl implements Vms {
   @Override
   public VmView resume(String name) {
     return Problems.guard(() -> {
-      back.resume(name);
-      return view(runners().registry().require(name));
+      vmRevert.resume(name);
+      return view(connector.registry().require(name));
     });
   }
 
@@ -475,9 +485,9 @@ public final class VmsImpl implements Vms {
   @Override
   public long standstillBytes(String name) {
     return Problems.guard(() -> {
-      Machine own = disks.look(name);
-      boolean inside = own.found().stream().noneMatch(disk -> disk.site().virtual());
-      return inside && own.runs() ? this.inside.memoryBytes(name) : 0;
+      Machine machine = disks.look(name);
+      boolean external = machine.found().stream().noneMatch(disk -> disk.site().virtual());
+      return external && machine.runs() ? computeSnapshots.memoryBytes(name) : 0;
     });
   }
 

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Snapshots, reverts, clones and deletes whole VMs.
+/// Operations on whole VMs: snapshot, revert, clone and delete.
 package io.varve.engine.internal.vm;
