@@ -53,7 +53,7 @@ public interface Copies {
   /// The replicas of all disks, by disk. Fails if a pool cannot be read.
   List<CopyView> list();
 
-  /// As [#list()], but reports each pool that cannot be read by name, and continues.
+  /// Like [#list()], but reports each unreadable pool by name and continues.
   default List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
     return list();
   }
@@ -66,7 +66,7 @@ public interface Copies {
   /// @return false if nothing changed
   boolean follow(String what, String to, boolean on);
 
-  /// What upkeep replicates.
+  /// The pools, disks and VMs that upkeep replicates.
   List<Followed> followed();
 
   /// Records a failed replication for [#list], unless the disk is neither followed nor was ever
@@ -96,7 +96,7 @@ public interface Copies {
   enum Snapshotting {
     /// Unless the disks are proved unchanged.
     IF_CHANGED,
-    /// As [#IF_CHANGED], but not while a schedule provides snapshots at least daily.
+    /// Like [#IF_CHANGED], but takes none if a schedule provides snapshots at least daily.
     UNLESS_SCHEDULED,
     NEVER
   }
@@ -116,8 +116,9 @@ public interface Copies {
       throw Unsupported.by(this, "replicate guest memory");
     }
 
-    /// Makes the disks the sources of their replicas, even if these follow disks that were restored
-    /// from them. What those have sent stays as a side branch.
+    /// Makes these disks the sources of their replicas, even if a disk that was restored from a
+    /// replica has since become its source. The snapshots that the restored disk has sent are kept
+    /// as a side branch.
     default void takeOver() {
       throw Unsupported.by(this, "take over a replica");
     }

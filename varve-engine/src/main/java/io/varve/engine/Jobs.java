@@ -42,7 +42,7 @@ public interface Jobs {
   /// period has ended. It is meant for timers, and so refreshes the chain of a running VM only once
   /// enough merged layers have accumulated. All other methods that run jobs refresh it at once.
   ///
-  /// @param notFreed receives what was not done, and why
+  /// @param notFreed receives a message for each failure
   default List<JobView> runAll(@Nullable String pool, BiConsumer<String, VarveException> notFreed) {
     return runAll(pool);
   }

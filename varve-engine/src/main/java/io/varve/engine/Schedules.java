@@ -68,8 +68,8 @@ public interface Schedules {
   /// @param disks their addresses
   record Target(@Nullable String vm, List<String> disks, String snapshot) {}
 
-  /// Is called around each scheduled snapshot, while no disk is locked and no guest is frozen. What
-  /// it passes to `failures` is reported as an event.
+  /// Called before and after each scheduled snapshot, while no disk is locked and no guest is
+  /// frozen. Each message passed to `failures` is reported as an event.
   interface Hooks {
     Hooks NONE = new Hooks() {};
 

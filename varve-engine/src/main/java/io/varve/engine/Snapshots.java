@@ -77,7 +77,7 @@ public interface Snapshots {
   /// Reports what [#delete(List)] would do, without changing anything. VMs may be running.
   DeletePreview preview(List<DiskAddress> snapshots);
 
-  /// Throws what [#delete(List, Duration)] would refuse with, and changes nothing.
+  /// Throws the exception with which [#delete(List, Duration)] would refuse. Changes nothing.
   default void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
     preview(snapshots);
   }

@@ -32,7 +32,7 @@ public interface Vms {
   /// Unregisters a VM in all homes, without changing it or its disks. A VM that has a schedule is
   /// only disconnected from this home. An interrupted operation on the VM is completed first.
   ///
-  /// @throws BusyException if that cannot be done now, or an operation on the VM is under way
+  /// @throws BusyException if that cannot be done now, or an operation on the VM is in progress
   void remove(String name);
 
   /// Lists all VMs by name. An unreachable VM is included, with [VmView#problem()] set.
@@ -55,10 +55,11 @@ public interface Vms {
   /// @param snapshot its name on each disk
   VmSnapshotOutcome snapshot(String name, String snapshot, VmSnapshotSpec spec);
 
-  /// Takes an atomic snapshot of all disks of a VM except these.
+  /// Takes an atomic snapshot of all disks of a VM except the excluded ones.
   ///
   /// @param excluded addresses with their pool
-  /// @throws RefusedException if no disk remains, or if memory is to be saved without all disks
+  /// @throws RefusedException if no disk remains, or if memory is requested while a disk is
+  ///   excluded
   default VmSnapshotOutcome snapshot(
       String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
     if (!excluded.isEmpty()) {
@@ -118,7 +119,7 @@ public interface Vms {
   /// @throws RefusedException if it runs, or a user holds a snapshot of it; nothing was deleted
   Map<DiskAddress, DeleteOutcome> delete(String name, VmDeleteSpec spec);
 
-  /// What deleting one state of a VM would free and move, by disk.
+  /// Reports, for each disk, how much deleting a VM snapshot would free and move.
   Map<DiskAddress, DeletePreview> previewDelete(String name, String snapshot);
 
   /// Deletes a snapshot from all disks of a VM that have it, together with the saved VM state. The

@@ -49,7 +49,7 @@ public interface Below {
     return readsAsZero(at, length);
   }
 
-  /// As [#readsAsZero], but without asking the host for holes in raw files.
+  /// Like [#readsAsZero], but does not query the file system for holes in raw files.
   default boolean knownAsZero(GuestOffset at, long length) throws IOException {
     return readsAsZero(at, length);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image;
 
-/// What one layer holds for a guest range.
+/// The state of a guest range in one layer.
 public enum ExtentKind {
   /// Data in plain host clusters, readable at a host offset.
   DATA,

@@ -52,7 +52,7 @@ public final class ImageInUseException extends ImageException {
     return exception;
   }
 
-  /// As [#lacking(String, String, Supplier)], with [#file()].
+  /// Like [#lacking(String, String, Supplier)], with [#file()].
   public static ImageInUseException lacking(
       Path file, String lock, String message, Supplier<String> search) {
     ImageInUseException exception = lacking(lock, message, search);

@@ -14,6 +14,6 @@ public interface KeySource {
   /// Returns the passphrase, or null if there is none for this layer. Return a copy, because the
   /// array is overwritten after use.
   ///
-  /// @param layer name of the layer's storage, a path as the user knows it
+  /// @param layer name of the layer's storage, normally the path that the user gave
   byte @Nullable [] passphrase(String layer) throws IOException;
 }

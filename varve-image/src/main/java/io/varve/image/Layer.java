@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// One file of a backing chain. A layer reports and reads only the guest ranges that it holds
-/// itself. It knows the name of its backing file, but only the chain reads from that.
+/// itself. It records the name of its backing file, but only the chain reads from that.
 ///
 /// **Threads.** Thread-safe. Each call sees every change that returned before it began.
 public interface Layer extends Closeable {
@@ -55,7 +55,7 @@ public interface Layer extends Closeable {
     return storage();
   }
 
-  /// As [#mappedStorage()], for a layer whose extents are stored in several files.
+  /// Like [#mappedStorage()], for a layer whose extents are stored in several files.
   default @Nullable Storage mappedStorage(LayerExtent extent) {
     return mappedStorage();
   }

@@ -18,8 +18,8 @@ public interface Catalog extends AutoCloseable {
   /// @throws CatalogException if the catalog cannot be read or written
   <T> T inTransaction(Work<T> work);
 
-  /// True if the rows of virtual pools are to be copied here as they change. Those pools have their
-  /// own metadata logs, and the engine relies on none of the copies.
+  /// True if the rows of virtual pools should be copied to this catalog as they change. Those pools
+  /// have their own metadata logs, and the engine relies on none of the copies.
   default boolean takesCopies() {
     return true;
   }

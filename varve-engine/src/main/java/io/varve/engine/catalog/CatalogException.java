@@ -3,7 +3,7 @@ package io.varve.engine.catalog;
 
 import org.jspecify.annotations.Nullable;
 
-/// The catalog cannot be opened, read or written. The message names it and says why.
+/// The catalog cannot be opened, read or written. The message names the catalog and the cause.
 public class CatalogException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 

@@ -5,7 +5,7 @@ import java.util.UUID;
 
 /// A host or a witness of a pool.
 public record MemberRow(UUID pool, String name, Role role) {
-  /// What the member is.
+  /// The member's role in the pool.
   public enum Role {
     HOST,
     WITNESS

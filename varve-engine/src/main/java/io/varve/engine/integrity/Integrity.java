@@ -42,7 +42,7 @@ public interface Integrity {
   /// @param checksum the CRC32C of the original
   void adopt(String pool, UUID state, String file, long checksum);
 
-  /// What the pool has recorded. Opens images only if there is damage.
+  /// Returns the recorded checksum status of a pool. Opens images only if there is damage.
   IntegrityStatus status(String pool);
 
   /// @param schedule null to remove it

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a pool has recorded about its checksums.
+/// The recorded checksum status of a pool.
 ///
 /// @param covered frozen layers with checksums
 /// @param pending frozen layers without any yet

@@ -7,5 +7,5 @@ import java.util.List;
 ///
 /// @param repaired as it was before the repair
 /// @param remaining what is still damaged
-/// @param obstacles why, where that is known
+/// @param obstacles the reasons, if known
 public record RepairResult(List<Damage> repaired, List<Damage> remaining, List<String> obstacles) {}

@@ -4,12 +4,12 @@ package io.varve.engine.integrity;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// What to read, and how fast.
+/// The scope and rate limit of a scrub.
 ///
 /// @param disk only the layers of this disk and those that back them; null for the whole pool
 /// @param bytesPerSecond 0 for no limit
-/// @param damagedOnly only what has recorded damage
-/// @param olderThan only what was last verified longer ago; null for everything
+/// @param damagedOnly only files with recorded damage
+/// @param olderThan only files whose last verification is older than this; null for everything
 /// @param budget no further layer is started after this time; null for no limit
 public record ScrubSpec(
     String pool,

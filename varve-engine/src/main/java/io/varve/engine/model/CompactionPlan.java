@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What compacting a pool does, or would do.
+/// The jobs that compact a pool, queued or only planned.
 ///
 /// @param steps one for each job
 /// @param deep disks that stay deeper than the pool's soft depth

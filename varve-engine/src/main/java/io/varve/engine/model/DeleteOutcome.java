@@ -76,7 +76,7 @@ public record DeleteOutcome(
         until);
   }
 
-  /// What happened to the data.
+  /// The effect of the delete on the data.
   public enum How {
     /// The file was deleted.
     REMOVED,

@@ -70,7 +70,7 @@ public record DeletePreview(
       long movedBytes,
       long freedBytes) {}
 
-  /// What happens to a layer.
+  /// The action taken on a layer.
   public enum Action {
     /// It has no reader, so its file is deleted.
     REMOVE,

@@ -3,7 +3,7 @@ package io.varve.engine.model;
 
 import java.util.UUID;
 
-/// A full clone that can be used before its data are copied.
+/// A full clone that can be used before its data is copied.
 ///
 /// @param made the new disk, which reads from a snapshot for now
 /// @param job the job that flattens it

@@ -7,7 +7,7 @@ package io.varve.engine.model;
 /// QUEUED --run--> RUNNING --> DONE | FAILED
 ///    ^               |
 ///    |               +--> WAITING (a layer is in use, or outside of its window)
-///    |               +--> BLOCKED (a person has to do something first)
+///    |               +--> BLOCKED (it needs a user action)
 ///    +---------------+-- PAUSED, by request; CANCELLED, by request and permanently
 /// ```
 public enum JobState {

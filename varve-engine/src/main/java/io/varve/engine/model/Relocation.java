@@ -4,7 +4,7 @@ package io.varve.engine.model;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What an adoption, a release or a move did, or would do.
+/// The result of an adoption, a release or a move, or of its dry run.
 ///
 /// @param vm null if a disk was moved by itself
 /// @param done false for a dry run

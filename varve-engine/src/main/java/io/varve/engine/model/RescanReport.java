@@ -4,7 +4,7 @@ package io.varve.engine.model;
 import java.nio.file.Path;
 import java.util.List;
 
-/// What a rescan found in the files of a pool.
+/// The result of rescanning a pool's files.
 ///
 /// @param disks the number of disks recorded
 /// @param snapshots the number of their storage and compute snapshots

@@ -3,7 +3,7 @@ package io.varve.engine.model;
 
 /// How a snapshot is stored.
 public enum SnapshotKind {
-  /// A layer file of its own, frozen (redirect on write).
+  /// A separate, frozen layer file (redirect on write).
   STORAGE,
   /// Inside the one qcow2 file (copy on write).
   COMPUTE

@@ -43,8 +43,8 @@ public record TreeNode(
     @Nullable UUID snapshotId,
     @Nullable Recoverable recoverable) {
 
-  /// @param name that the snapshot had
-  /// @param until when its grace period ends
+  /// @param name the snapshot's former name
+  /// @param until the end of its undelete period
   public record Recoverable(String name, Instant until) {}
 
   /// A node without a snapshot id.

@@ -43,10 +43,10 @@ public record UpkeepEvent(
     this(kind, subject, snapshots, text, cure, freedBytes, jobs, List.of(), List.of());
   }
 
-  /// What happened.
+  /// The type of the event.
   public enum Kind {
     TAKEN,
-    /// Nothing has changed since the last snapshot, and nobody uses the disk.
+    /// The disk is unchanged since its last snapshot, and is not in use.
     UNCHANGED,
     /// Retention deleted the snapshots.
     DELETED,

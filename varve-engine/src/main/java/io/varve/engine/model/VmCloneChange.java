@@ -6,7 +6,7 @@ package io.varve.engine.model;
 /// @param item what it is, such as `disk vdb` or `graphics vnc`
 /// @param detail the new value, or the reason
 public record VmCloneChange(Kind kind, String item, String detail) {
-  /// What happened to the item.
+  /// How the clone differs for this item.
   public enum Kind {
     /// The clone has its own.
     CHANGED,

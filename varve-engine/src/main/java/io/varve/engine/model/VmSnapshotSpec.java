@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// @param force take it even if the VM could not start with one more layer
 public record VmSnapshotSpec(
     boolean quiesce, boolean memory, @Nullable Duration freezeTimeout, boolean force) {
-  /// As long as the guest agent on Windows waits for VSS.
+  /// Matches the time that the guest agent on Windows waits for VSS.
   public static final Duration DEFAULT_FREEZE_TIMEOUT = Duration.ofSeconds(60);
 
   /// A crash-consistent snapshot.

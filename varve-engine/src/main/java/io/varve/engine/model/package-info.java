@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What operations take and return: enums, specs and views.
+/// The parameters and results of operations: enums, specs and views.
 package io.varve.engine.model;

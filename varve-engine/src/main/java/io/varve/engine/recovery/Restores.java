@@ -26,7 +26,7 @@ public interface Restores {
     return ((Provider) engine).restores();
   }
 
-  /// What is restored besides the disks.
+  /// Selects what is restored besides the disks.
   enum Mode {
     DISKS_ONLY,
     /// The VM is defined, and stays off.
@@ -146,7 +146,7 @@ public interface Restores {
   List<Pending> interrupted();
 
   /// Deletes everything that an interrupted restore has created, including what its guest wrote. If
-  /// only history is missing, it deletes nothing and gives up that history.
+  /// only history is missing, it deletes nothing and abandons that history.
   ///
   /// @throws io.varve.engine.RefusedException if the VM is running
   void abort(Pending restore);

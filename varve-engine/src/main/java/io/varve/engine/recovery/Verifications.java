@@ -23,7 +23,7 @@ public interface Verifications {
     return ((Provider) engine).verifications();
   }
 
-  /// What to boot, and what to wait for.
+  /// The VM to boot, and the sign of success to wait for.
   ///
   /// @param pool selects the snapshots in one pool, such as replicas; null for a registered VM, or
   ///   if only one pool has the VM

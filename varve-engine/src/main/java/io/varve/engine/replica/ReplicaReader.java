@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 public interface ReplicaReader extends AutoCloseable {
   ReplicaInventory list();
 
-  /// What a peer of an earlier version cannot provide, a sentence each.
+  /// The features that a peer of an earlier version lacks, one sentence each.
   default List<String> limitations() {
     return List.of();
   }

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What a VM snapshot has besides its disks.
+/// The saved state of a VM snapshot, apart from its disks.
 ///
 /// @param vm the VM's name when the snapshot was taken
 /// @param name the snapshot's name then; [ReplicaSnapshot#name] follows renames

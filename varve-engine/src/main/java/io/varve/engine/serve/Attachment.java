@@ -6,8 +6,8 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// A row in a pool that records that a server has a disk for a guest. A disk has at most one that
-/// is not revoked. See [AttachmentState] for the transitions.
+/// A row in a pool that records that a server has attached a disk for a guest. A disk has at most
+/// one that is not revoked. See [AttachmentState] for the transitions.
 ///
 /// @param epoch identifies this grant; a server may write only while its epoch is not revoked
 /// @param export the disk's address when it was attached, by which clients ask for it
@@ -38,9 +38,10 @@ public record Attachment(
     /// No change is recorded here. A revoked disk must also still have its header mark.
     UNCHANGED,
     CHANGED,
-    /// Writes that the server had acknowledged are gone.
+    /// Writes that the server had acknowledged were lost.
     WRITES_LOST,
-    /// The same, because another host took the disk over. The server has yet to stop the clients.
+    /// Acknowledged writes were lost because another host took the disk over. The server has yet to
+    /// stop the clients.
     TAKEN_OVER
   }
 
@@ -56,7 +57,7 @@ public record Attachment(
     return state == AttachmentState.REVOKED;
   }
 
-  /// True if its clients must get errors, because their unflushed writes are gone.
+  /// True if its clients must get errors, because their unflushed writes were lost.
   public boolean hasLostWrites() {
     return content == Content.WRITES_LOST || content == Content.TAKEN_OVER;
   }
@@ -66,8 +67,7 @@ public record Attachment(
     return reset != null && content != Content.UNCHANGED;
   }
 
-  /// True if a client that asks for this name means this attachment's disk. Clients may omit the
-  /// pool.
+  /// True if this export name refers to the attachment's disk. Clients may omit the pool.
   public boolean isRequestedAs(DiskAddress name) {
     return name.equals(export) || name.toString().equals(export.disk());
   }

@@ -20,12 +20,12 @@ public interface Attachments {
   /// The attachments of a disk on all hosts, except those that ended with a reboot of this one.
   List<Attachment> list(DiskAddress disk);
 
-  /// True if a server has the disk for a guest, on any host.
+  /// True if a server on any host has attached the disk for a guest.
   default boolean isAttached(DiskAddress disk) {
     return list(disk).stream().anyMatch(row -> !row.isRevoked());
   }
 
-  /// The registered VM that last had the disk, or null.
+  /// The registered VM that last used the disk, or null.
   @Nullable String vmOf(DiskAddress disk);
 
   /// The attachments that this host made since it booted.
@@ -72,7 +72,7 @@ public interface Attachments {
   /// True if the disk of a revoked attachment still has the content that its clients last saw.
   boolean isUnchanged(Attachment revoked);
 
-  /// Gives an unchanged disk back to the clients of a revoked attachment. Returns false, with no
+  /// Reattaches an unchanged disk for the clients of a revoked attachment. Returns false, with no
   /// effect, if it has changed.
   boolean reinstate(Attachment revoked, DiskAddress disk, String server);
 }

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 ///
 /// @param started in clock ticks since boot; distinguishes it from a later process with this ID
 public record ClientProcess(long pid, long started) {
-  /// Stands for all clients whose process the server cannot see, such as those in other containers.
+  /// Represents all clients whose process the server cannot see, such as those in other containers.
   public static final ClientProcess UNKNOWN = new ClientProcess(0, 0);
 
   /// `starttime` of proc_pid_stat(5), counted from the field after the program's name.

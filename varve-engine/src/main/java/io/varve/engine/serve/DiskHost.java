@@ -42,7 +42,7 @@ public interface DiskHost {
   /// The disks' active layers according to the metadata. No file is read.
   List<Path> files(List<DiskAddress> disks);
 
-  /// Who opens a disk for writing.
+  /// The server and client that open a disk for writing.
   ///
   /// @param server its address
   /// @param client the connecting process; null to continue an existing attachment only
@@ -92,7 +92,7 @@ public interface DiskHost {
   /// start.
   void removeOrphanedLogs();
 
-  /// What the server does with a disk.
+  /// How the server is using a disk.
   enum Use {
     /// It is open for writing.
     OPEN,
@@ -102,7 +102,7 @@ public interface DiskHost {
     READ,
     /// It is closed, but a guest may reconnect to it.
     AWAITED,
-    /// Nothing. A VM may open the disk's file at any time.
+    /// It is not in use. A VM may open the disk's file at any time.
     NONE
   }
 
@@ -124,12 +124,12 @@ public interface DiskHost {
   /// @param address `serve:SOCKET`, or null to delete the record
   void announce(@Nullable String address);
 
-  /// Where the server of this home was last announced, or null.
+  /// The last announced address of this home's server, or null.
   @Nullable String announced();
 
-  /// What the stored definition of a registered VM provides for its next start.
+  /// Describes the next start of a registered VM, according to its stored definition.
   ///
-  /// @throws io.varve.engine.RefusedException if it has none
+  /// @throws io.varve.engine.RefusedException if it has no stored definition
   NextStart nextStart(String vm);
 
   /// @param files the disks in virtual pools that it opens as files, for writing

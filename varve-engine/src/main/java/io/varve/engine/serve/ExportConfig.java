@@ -128,7 +128,7 @@ public final class ExportConfig {
     if (word.indexOf('/') >= 0) {
       return glob(word, disk);
     }
-    // A plain name is that of a pool. A pattern means disks too, as in every list.
+    // A plain name matches only a pool. A pattern also matches disks, as in all listings.
     return glob(word, String.valueOf(address.pool()))
         || isPattern(word) && glob(word, address.disk());
   }

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a server needs to revert the disks of a running guest. Thread-safe; throws
+/// The operations with which a server reverts the disks of a running guest. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface GuestHost {
   /// @param engine from [Varve#open]
@@ -57,7 +57,7 @@ public interface GuestHost {
   /// @param socket the server's NBD socket
   Pausing pausing(String domain, Path socket);
 
-  /// Resumes and thaws the guests of interrupted snapshots, as far as they answer. Returns their
+  /// Resumes and thaws the guests of interrupted snapshots, if they respond. Returns their
   /// addresses.
   ///
   /// @param socket the server's NBD socket

@@ -17,7 +17,7 @@ public interface HeldDisk extends AutoCloseable {
   /// The attachment as it was when the disk was opened; null for a snapshot.
   @Nullable Attachment attachment();
 
-  /// True if the attachment existed before, so that its clients have had the disk.
+  /// True if the attachment existed before, so its clients have already used the disk.
   boolean isResumed();
 
   /// The disk as a guest sees it. It stays the same chain through snapshots and merges.
@@ -53,13 +53,13 @@ public interface HeldDisk extends AutoCloseable {
   /// nothing has changed.
   boolean lookAgain() throws IOException;
 
-  /// What became of the writes that an earlier server acknowledged and did not flush.
+  /// The outcome for writes that an earlier server acknowledged but did not flush.
   enum Recovery {
     /// There were none, a command has replayed them, or the host has rebooted.
     NONE,
     /// Opening the disk has replayed them.
     REPLAYED,
-    /// They are gone. A client that reconnects must get errors.
+    /// They were lost. A client that reconnects must get errors.
     LOST
   }
 

@@ -32,7 +32,7 @@ public record SocketGroup(Path home) {
     AtomicFile.of(file()).write(group + "\n");
   }
 
-  /// Opens a socket to its owner and this group.
+  /// Grants access to a socket for its owner and this group.
   ///
   /// @param group null for the owner alone
   public static void apply(Path socket, @Nullable String group) throws IOException {

@@ -61,7 +61,7 @@ public final class VhostSockets {
     return path;
   }
 
-  /// What a vhost-user socket serves.
+  /// The disk or snapshot behind a vhost-user socket.
   ///
   /// @param nbdSocket identifies the server
   public record Served(Path nbdSocket, DiskAddress address) {}

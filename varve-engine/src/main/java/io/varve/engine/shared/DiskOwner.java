@@ -31,7 +31,7 @@ public record DiskOwner(
   public enum State {
     /// A guest on the host uses the disk, or waits for it.
     OPEN,
-    /// As `OPEN`, during a migration to the target.
+    /// Like `OPEN`, but during a migration to the target.
     MOVING,
     /// The disk's VM is registered on the host, and is off. This excludes no other host. Requests
     /// go there if it is alive, so that the VM's definition follows the disk.

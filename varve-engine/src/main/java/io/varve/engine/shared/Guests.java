@@ -36,7 +36,7 @@ public interface Guests {
   /// The disks that the pools record for a VM. Works on any host.
   List<DiskAddress> recordedDisks(String vm);
 
-  /// What a migration has to move.
+  /// The disks that a migration has to move.
   ///
   /// @param files the disks whose active layers QEMU writes to, with its paths for them
   /// @param served the disks and snapshots that it gets from this home's server
@@ -85,7 +85,7 @@ public interface Guests {
   /// @throws io.varve.engine.AlreadyExistsException if another VM has that name here
   void connect(String vm, String address);
 
-  /// Refuses what [#connect] would refuse for a VM with these disks.
+  /// Fails if [#connect] would refuse a VM with these disks.
   void requireNameFree(String vm, List<DiskAddress> disks);
 
   /// Removes a VM from this home. Its rows stay in the pools, with its schedule.

@@ -50,8 +50,8 @@ public record Migration(
     return disks.stream().filter(Disk::served).toList();
   }
 
-  /// The epoch of the attachment that the hand-over creates for the target. By it the target knows
-  /// that the disk is still as its guest left it.
+  /// The epoch of the attachment that the hand-over creates for the target. It proves to the target
+  /// that the disk is unchanged since the guest's last write.
   public UUID targetEpoch(UUID disk) {
     return UUID.nameUUIDFromBytes((id + "/" + disk).getBytes(UTF_8));
   }

@@ -18,7 +18,7 @@ public interface OtherHosts {
   ///
   /// @param vm null for a snapshot of the disk alone
   /// @param name null for a temporary snapshot, which the owner names
-  /// @param remark what is committed with the snapshot, in the engine's own encoding
+  /// @param remark the attributes to commit with the snapshot, in the engine's own encoding
   /// @param excluded disks of the VM to leave out
   record Order(
       DiskAddress disk,

@@ -22,7 +22,7 @@ public interface Owners {
   /// This host.
   Host self();
 
-  /// The owner of a disk, or null if it is at rest.
+  /// The owner of a disk, or null if no host owns it.
   @Nullable DiskOwner of(DiskAddress disk);
 
   /// The owners of the disks in all pools.
@@ -36,8 +36,8 @@ public interface Owners {
   /// @throws io.varve.engine.BusyException if another host owns one exclusively
   List<DiskOwner> claim(List<DiskAddress> disks, @Nullable String vm);
 
-  /// Lets this engine and all its views reach the other hosts. Without that, it refuses what it
-  /// would have to ask them.
+  /// Lets this engine and all its views reach the other hosts. Until then, operations that need
+  /// another host are refused.
   void connect(OtherHosts hosts);
 
   /// Takes a snapshot here that another host has requested.
@@ -49,8 +49,8 @@ public interface Owners {
   /// Records in the shared pools which disks this host's VMs have, and whether they run.
   void recordVms();
 
-  /// A task for a server to repeat. It does what [#recordVms] does, releases the disks that no VM
-  /// here has, and updates this host's VMs after other hosts have changed their chains. Its
-  /// argument is told of each failure.
+  /// A periodic task for a server. It calls [#recordVms], releases the disks that no VM on this
+  /// host uses, and updates this host's VMs after other hosts have changed their chains. Its
+  /// argument receives a message for each failure.
   Consumer<Consumer<String>> monitor();
 }

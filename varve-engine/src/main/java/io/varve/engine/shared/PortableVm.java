@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What another host needs to define a VM. The definition can run any program there, so it must
-/// never come from a pool.
+/// The information that another host needs to define a VM. The definition can run any program
+/// there, so it must never come from a pool.
 ///
 /// @param address of its domain, which is the same on every host
 /// @param files the IDs of the disks whose files QEMU opens, by device

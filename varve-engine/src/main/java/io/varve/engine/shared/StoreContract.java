@@ -39,7 +39,7 @@ public final class StoreContract {
   private static final String REPLY = "written by the other host";
   private static final String STALE = "a host that takes a lock sees outdated ";
 
-  /// What the other host does.
+  /// A step that the other host performs.
   public enum Step {
     /// Reads everything once, which fills its caches, and tries the lock.
     OBSERVE,

@@ -3,7 +3,7 @@ package io.varve.engine.shared;
 
 import java.time.Duration;
 
-/// What the cluster does with a pool's disks when the server of their host dies.
+/// How the cluster handles a pool's disks when their host's server fails.
 ///
 /// @param delay how long the host's lease must have been expired
 public record TakeoverPolicy(Mode mode, Duration delay) {

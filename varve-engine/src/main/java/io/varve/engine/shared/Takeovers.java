@@ -28,8 +28,8 @@ public interface Takeovers {
   /// The disks of a pool that a host owns, whether or not their VMs run.
   List<DiskOwner> ownedBy(UUID pool, UUID host);
 
-  /// Takes a disk from its owner, and gives up the writes that the owner had not flushed. Returns
-  /// false, with no effect, if the disk has another owner by now.
+  /// Takes a disk from its owner, and discards the writes that the owner had not flushed. Returns
+  /// false, with no effect, if the disk has changed owner in the meantime.
   ///
   /// @param beforeCommit runs once nothing can stop the seizure but a failure of this host
   /// @throws io.varve.engine.BusyException if the owner still holds a lock on the disk

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.function.Supplier;
 
-/// Tells the jobs of one operation from those of other callers. Thread-safe.
+/// Distinguishes the jobs of one operation from those of other callers. Thread-safe.
 public interface OwnJobs {
   /// @param engine from [Varve#open], or a view
   static OwnJobs of(Varve engine) {

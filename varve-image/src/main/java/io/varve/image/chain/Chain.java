@@ -79,7 +79,7 @@ public final class Chain implements Closeable {
   /// a pool, frozen files are read-only and merges lock the family.
   ///
   /// @param top the active layer
-  /// @param format its format, as the caller knows it; the file is never probed
+  /// @param format its format, as the caller declares it; the file is never probed
   /// @throws io.varve.image.BackingChainException if a backing file is missing, refused by the
   ///   gate, names no format, is of another format, or the chain loops or is too deep
   /// @throws io.varve.image.ImageInUseException if another process holds a file of the chain
@@ -381,8 +381,8 @@ public final class Chain implements Closeable {
     return new NextLayer(this, layers, old, overlay);
   }
 
-  /// As [#addOverlay(Path)], for a chain of open layers. The old layer stays open as it is; it must
-  /// no longer be modified.
+  /// Like [#addOverlay(Path)], for a chain of open layers. The old layer stays open as it is; it
+  /// must no longer be modified.
   public void addOverlay(Layer overlay) throws IOException {
     settle(putOnTop(overlay, null, null).openLayer());
   }

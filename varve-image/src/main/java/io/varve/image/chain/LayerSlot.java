@@ -31,7 +31,7 @@ final class LayerSlot implements Closeable {
   private boolean kept;
   private volatile boolean retired;
 
-  /// What is known of a layer without opening it.
+  /// The attributes of a layer that are available without opening it.
   ///
   /// @param size the virtual size in bytes; -1 to use that of the open layer
   /// @param opener null for a layer that is never closed and reopened
@@ -202,7 +202,7 @@ final class LayerSlot implements Closeable {
     }
   }
 
-  /// The layer, which from now on stays open as long as the slot is in use.
+  /// Returns the layer, and keeps it open for as long as the slot is in use.
   Layer pin() throws IOException {
     synchronized (this) {
       pinned = true;
@@ -215,7 +215,7 @@ final class LayerSlot implements Closeable {
     kept = forMerge;
   }
 
-  /// From now on the layer may be closed again.
+  /// Allows the layer to be closed again.
   synchronized void unpin() {
     pinned = false;
   }

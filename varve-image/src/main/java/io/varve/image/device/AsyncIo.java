@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Lets a device continue one request in the kernel. A wrapper passes it on to its device.
 public final class AsyncIo {
-  /// What the caller can do with a request that is not complete on return.
+  /// How the caller can handle a request that is not complete on return.
   enum Use {
     /// Nothing.
     NONE,
@@ -26,7 +26,7 @@ public final class AsyncIo {
 
   static final AsyncIo NONE = new AsyncIo(Use.NONE);
 
-  /// What is left of a read.
+  /// The unfinished part of a read.
   ///
   /// @param transfers the number of missing parts of the plan
   record Read(ReadPlan plan, IoVector target, int transfers) {}

@@ -54,7 +54,7 @@ public final class DiffReader {
     return header;
   }
 
-  /// What was read so far.
+  /// The totals of the records read so far.
   public DiffTotals totals() {
     return new DiffTotals(records, dataBytes, zeroBytes);
   }

@@ -135,7 +135,8 @@ public final class DiskDigest {
     }
   }
 
-  /// As carries in a binary counter: two neighbours of one level make one of the next.
+  /// Works like the carry in a binary counter: two adjacent hashes of one level combine into one of
+  /// the next level.
   private void add(byte[] hash, int level) {
     byte[] carried = hash;
     int at = level;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What differs between two states of a disk: found by their indexes, sent as a stream, checked by
-/// a digest of the content. The stream is specified in `docs/format/diff-stream.md`.
+/// Differences between two states of a disk. They are computed from the indexes, sent as a stream,
+/// and verified with a content digest. The stream is specified in `docs/format/diff-stream.md`.
 package io.varve.image.diff;

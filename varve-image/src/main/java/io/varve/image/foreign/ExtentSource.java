@@ -16,7 +16,7 @@ public interface ExtentSource {
             "the extent '" + name + "' lies in another file, but none may be opened here");
       };
 
-  /// Opens the file of that name, as the descriptor has it: absolute, or relative to the directory
-  /// of the descriptor. The caller closes it.
+  /// Opens the file of that name, as written in the descriptor: absolute, or relative to the
+  /// directory of the descriptor. The caller closes it.
   Storage open(String name) throws IOException;
 }

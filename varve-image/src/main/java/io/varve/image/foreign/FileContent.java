@@ -64,7 +64,7 @@ public enum FileContent {
     this.words = words;
   }
 
-  /// The format to open it with; null for what Varve does not read as an image.
+  /// The format to open it with; null if Varve cannot read it as an image.
   public @Nullable LayerFormat format() {
     return format;
   }

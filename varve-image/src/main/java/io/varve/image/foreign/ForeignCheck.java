@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class ForeignCheck {
   private ForeignCheck() {}
 
-  /// What was found.
+  /// The result of a check.
   ///
   /// @param failure the `strerror` text of the error that aborted the check, or null
   public record Result(long corruptions, @Nullable String failure) {}

@@ -36,7 +36,7 @@ public final class ForeignFormats {
     return open(format, storage, extents, _ -> {}, false, false);
   }
 
-  /// As [#open(LayerFormat, Storage, ExtentSource)], with more options.
+  /// Like [#open(LayerFormat, Storage, ExtentSource)], with more options.
   ///
   /// @param notices receives the diagnostics that QEMU prints in addition to an error
   /// @param forCheck tolerate the damage that [ForeignCheck] reports

@@ -24,7 +24,7 @@ final class VmdkDescriptor {
   /// Longer text is not read.
   private static final int MOST_BYTES = (1 << 20) - 1;
 
-  /// Bytes in which identifiers and the parent are looked for.
+  /// The number of bytes that are searched for identifiers and the parent.
   private static final int HEAD_BYTES = 20 * 512;
 
   private static final int MOST_EXTENTS = 4096;

@@ -37,7 +37,7 @@ final class VmdkExtent {
   private final EntryTable table;
   private final @Nullable SeSparse seSparse;
 
-  /// Where the next compressed grain goes, -1 until one is written.
+  /// The position of the next compressed grain; -1 until one is written.
   private long free = -1;
 
   /// The grain decoded last: reads of one grain in a row decode it once.

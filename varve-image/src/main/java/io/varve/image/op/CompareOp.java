@@ -12,7 +12,7 @@ import java.util.OptionalLong;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Compares two disks by what a guest reads. Ranges that both indexes know to be zero are not read.
+/// Compares two disks by what a guest reads. Ranges that both indexes record as zero are not read.
 /// A longer disk equals a shorter one if the rest of it is zero.
 ///
 /// Two threads read and compare; the difference that is reported is the first one of the disk.

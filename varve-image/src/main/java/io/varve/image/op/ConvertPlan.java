@@ -17,7 +17,7 @@ final class ConvertPlan {
   /// The maximum length of any piece: the largest multiple of 512 that fits in an `int`.
   private static final long MAX_PIECE = Integer.MAX_VALUE & -512L;
 
-  /// What is to be done with a piece.
+  /// The action for a piece.
   enum Kind {
     DATA,
     ZERO,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.op;
 
-/// What a merge costs.
+/// The cost of a merge.
 ///
 /// @param movedBytes data copied into the keeper: whole clusters, the subclusters of partly copied
 ///   ones, and compressed clusters by their compressed length

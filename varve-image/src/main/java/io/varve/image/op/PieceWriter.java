@@ -62,7 +62,7 @@ abstract class PieceWriter implements AutoCloseable {
     written += data ? write() : zero(pieceAt, pieceLength);
   }
 
-  /// True if zeros in the data of this piece are to be left out.
+  /// True if zero detection applies to this piece, so that zeros in its data are skipped.
   final boolean searched() {
     return searched;
   }

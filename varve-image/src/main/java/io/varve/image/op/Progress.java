@@ -3,7 +3,7 @@ package io.varve.image.op;
 
 /// Receives the progress of a long operation. Called from the thread that runs the operation, or
 /// one at a time from its workers. It may stop the operation by throwing a `CancellationException`;
-/// what was copied so far stays, and the operation can be started again.
+/// the data copied so far is kept, and the operation can be started again.
 @FunctionalInterface
 public interface Progress {
   Progress NONE = (_, _) -> {};

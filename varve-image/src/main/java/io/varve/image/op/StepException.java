@@ -12,7 +12,7 @@ public final class StepException extends IOException {
   private final int side;
   private final long offset;
 
-  /// What was being done.
+  /// The step that failed.
   public enum Step {
     /// A block status query.
     STATUS,

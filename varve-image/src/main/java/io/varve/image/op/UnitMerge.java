@@ -64,7 +64,7 @@ public final class UnitMerge implements LayerMerge {
         chain, topFirst.getFirst(), List.copyOf(topFirst), beneath, List.copyOf(topFirst));
   }
 
-  /// As [#of], with layers of any format beneath the keeper.
+  /// Like [#of], with layers of any format beneath the keeper.
   static UnitMerge into(Qcow2Layer keeper, Chain chain, List<Layer> topFirst, long beneath) {
     return new UnitMerge(chain, keeper, List.copyOf(topFirst), beneath, List.of());
   }

@@ -109,7 +109,7 @@ public final class DirtyBitmaps {
     add(name, granularity, enabled, Integer.MAX_VALUE);
   }
 
-  /// As [#add(String, long, boolean)], at a position in the list.
+  /// Like [#add(String, long, boolean)], at a position in the list.
   ///
   /// @param position its index, clamped to the end of the list
   public void add(String name, long granularity, boolean enabled, int position) throws IOException {

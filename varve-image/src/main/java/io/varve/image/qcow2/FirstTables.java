@@ -14,8 +14,7 @@ import java.util.stream.IntStream;
 /// Predicts which L2 tables a guest will need next: those that it allocated first after the
 /// previous snapshot, and that therefore have the lowest offsets in the current overlay.
 ///
-/// A VM may write to the image meanwhile. What is read then may be out of date, which makes the
-/// guess worse and does no harm.
+/// A VM may write to the image meanwhile. A stale read only makes the prediction less accurate.
 public final class FirstTables {
   /// Larger L1 tables are not read: such a disk has more than 32 TiB with clusters of 64 KiB.
   private static final int MOST_ENTRIES = 1 << 17;

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// **Threads.** Any.
 final class FlushRounds {
-  /// Makes durable what was changed before it was called.
+  /// Makes all changes that preceded the call durable.
   @FunctionalInterface
   interface Host {
     void flush() throws IOException;

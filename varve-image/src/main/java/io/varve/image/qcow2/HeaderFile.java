@@ -49,14 +49,14 @@ final class HeaderFile {
     }
   }
 
-  /// Changes it so that a crash leaves the old area or the new one; durable on return.
+  /// Updates the header area atomically and durably: a crash leaves the old area or the new one.
   ///
   /// @throws ImageException if the new area does not fit; nothing has changed then
   static HeaderArea change(Storage storage, UnaryOperator<HeaderArea> change) throws IOException {
     return change(storage, change, null);
   }
 
-  /// As [#change(Storage, UnaryOperator)], with the extensions where QEMU would write them.
+  /// Like [#change(Storage, UnaryOperator)], with the extensions where QEMU would write them.
   ///
   /// @param kept the area as QEMU would hold it in memory since opening the image; null for Varve's
   ///   order

@@ -6,8 +6,9 @@ import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/// The header and the refcount table of most images end within 4 KiB, and a hole follows. A read of
-/// that hole makes the host fill pages with zeros, which takes longer than a seek.
+/// Avoids reading holes in metadata clusters. The header and the refcount table of most images end
+/// within 4 KiB, followed by a hole. Reading it makes the kernel fill pages with zeros, which takes
+/// longer than a seek.
 final class HollowClusters {
   /// Bytes that are always read.
   static final int START = 4096;
@@ -17,7 +18,7 @@ final class HollowClusters {
 
   private HollowClusters() {}
 
-  /// As [EntryTable#load].
+  /// Like [EntryTable#load].
   static EntryTable table(Storage storage, long offset, int count) throws IOException {
     long length = (long) count * Long.BYTES;
     if (isWorthASeek(storage, length)) {

@@ -74,12 +74,12 @@ public final class InternalSnapshots {
     exclusive(store -> apply(store, find(store.entries(), nameOrId)));
   }
 
-  /// As [#apply(String)], for exactly this one of [#list()].
+  /// Like [#apply(String)], for an entry of [#list()].
   public void apply(InternalSnapshot wanted) throws IOException {
     exclusive(store -> apply(store, same(store.entries(), wanted)));
   }
 
-  /// As [#apply(String)], for the snapshot at this index of [#list()].
+  /// Like [#apply(String)], for the snapshot at this index of [#list()].
   public void applyAt(int index) throws IOException {
     exclusive(store -> apply(store, store.entries().get(index)));
   }
@@ -97,7 +97,7 @@ public final class InternalSnapshots {
     return layer;
   }
 
-  /// Writes a state that is to become a snapshot.
+  /// Writes the content of a snapshot that is being received.
   @FunctionalInterface
   public interface Content {
     void write() throws IOException;
@@ -185,12 +185,12 @@ public final class InternalSnapshots {
     return exclusive(store -> store.delete(find(store.entries(), nameOrId)));
   }
 
-  /// As [#delete(String)], for exactly this one of [#list()].
+  /// Like [#delete(String)], for an entry of [#list()].
   public FreedSpace delete(InternalSnapshot wanted) throws IOException {
     return exclusive(store -> store.delete(same(store.entries(), wanted)));
   }
 
-  /// As [#delete(String)], for the snapshot at this index of [#list()].
+  /// Like [#delete(String)], for the snapshot at this index of [#list()].
   public FreedSpace deleteAt(int index) throws IOException {
     return exclusive(store -> store.delete(store.entries().get(index)));
   }
@@ -201,7 +201,7 @@ public final class InternalSnapshots {
     return view(all -> find(all, nameOrId));
   }
 
-  /// As [#view(String)], for exactly this one of [#list()].
+  /// Like [#view(String)], for an entry of [#list()].
   public Layer view(InternalSnapshot wanted) throws IOException {
     return view(all -> same(all, wanted));
   }
@@ -231,12 +231,12 @@ public final class InternalSnapshots {
         });
   }
 
-  /// What a snapshot holds, counted by walking its tables. A writable layer is flushed first.
+  /// Computes a snapshot's space usage by walking its tables. A writable layer is flushed first.
   public SnapshotUsage usage(String nameOrId) throws IOException {
     return usage(all -> find(all, nameOrId));
   }
 
-  /// As [#usage(String)], for exactly this one of [#list()].
+  /// Like [#usage(String)], for an entry of [#list()].
   public SnapshotUsage usage(InternalSnapshot wanted) throws IOException {
     return usage(all -> same(all, wanted));
   }

@@ -118,8 +118,8 @@ public final class Qcow2Create {
     return encryption == null ? open : open.withKeys(encryption.keys()).withLegacyAesWrites(true);
   }
 
-  /// As [#create], with an external data file, which is emptied and gets the size of the disk. If
-  /// it is to be raw, every cluster is mapped to its own offset in it.
+  /// Like [#create], with an external data file, which is emptied and gets the size of the disk.
+  /// For a raw data file, every cluster is mapped to its own offset in it.
   ///
   /// @param dataFile the file that `options` name
   public static void create(Storage storage, Storage dataFile, Qcow2CreateOptions options)

@@ -201,7 +201,7 @@ public final class Qcow2Intake {
     return filled;
   }
 
-  /// What [#alone] runs.
+  /// The action that [#alone] runs.
   @FunctionalInterface
   public interface Step<T> {
     T run() throws IOException;

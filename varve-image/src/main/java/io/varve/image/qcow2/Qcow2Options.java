@@ -210,7 +210,7 @@ public final class Qcow2Options {
     return next;
   }
 
-  /// Where redo logs are created and searched, instead of [RedoLogs#local()].
+  /// Sets the location of redo logs, instead of [RedoLogs#local()].
   public Qcow2Options withRedoLogs(RedoLogs logs) {
     Qcow2Options next = new Qcow2Options(this);
     next.redoLogs = logs;

@@ -42,9 +42,9 @@ import org.jspecify.annotations.Nullable;
 /// | a flush had failed | the same, and keeps the log as evidence | sees the last flush |
 /// | the log is missing or damaged, or is another host's or user's | is refused | is refused when it reads the disk |
 ///
-/// A refusal is an [io.varve.image.UnreplayedWritesException]; [#discard] ends it. A program that
-/// knows no logs invalidates the log when it opens the file for writing. The log then remains, and
-/// [#hasLostWrites] reports it.
+/// A refusal is an [io.varve.image.UnreplayedWritesException]; [#discard] ends it. A program
+/// without redo log support invalidates the log when it opens the file for writing. The log then
+/// remains, and [#hasLostWrites] reports it.
 ///
 /// **Threads.** Any.
 public final class RedoLogs {
@@ -115,10 +115,10 @@ public final class RedoLogs {
     new RedoRecovery(this, layer).replay();
   }
 
-  /// Like [#replay], but gives up a log that cannot be replayed. The layer then has the content of
+  /// Like [#replay], but discards a log that cannot be replayed. The layer then has the content of
   /// its last flush, as after a power failure.
   ///
-  /// @return true if a log was given up
+  /// @return true if a log was discarded
   public boolean discard(Storage layer) throws IOException {
     return new RedoRecovery(this, layer).discard();
   }

@@ -27,7 +27,7 @@ final class RedoRecovery {
   private final RedoLogs logs;
   private final Storage storage;
 
-  /// What the opener continues with.
+  /// The result of recovery, with which the open continues.
   ///
   /// @param storage the layer's own, or for a read-only opener an overlay with the logged changes
   /// @param refusal why the index must not be read

@@ -3,7 +3,7 @@ package io.varve.image.qcow2;
 
 import org.jspecify.annotations.Nullable;
 
-/// What opening a layer did about redo logs; see [RedoLogs].
+/// The outcome of redo log handling when a layer was opened; see [RedoLogs].
 ///
 /// @param replayed records that a killed writer had left. A read-only layer has applied them in
 ///   memory only, and they are still pending

@@ -143,7 +143,7 @@ public final class RefcountWidthChange {
       long count = count(cluster);
       if (count != 0) {
         if (bits < Long.SIZE && Long.compareUnsigned(count, (1L << bits) - 1) > 0) {
-          // As C prints it: zero has no prefix.
+          // Formatted as in C, where zero has no prefix.
           String at = (cluster == 0 ? "" : "0x") + Long.toHexString(old.hostOffset(cluster));
           throw new UnsupportedImageException(
               "Cannot decrease refcount entry width to %d bits: Cluster at offset %s has a refcount of %s"

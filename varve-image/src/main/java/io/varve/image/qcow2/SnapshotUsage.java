@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2;
 
-/// What one internal snapshot holds.
+/// The space usage of one internal snapshot.
 ///
 /// @param dataBytes data that it refers to, shared or not
 /// @param indexBytes its L1 table, and the L2 tables that only it refers to

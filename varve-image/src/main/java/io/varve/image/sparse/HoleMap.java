@@ -152,7 +152,7 @@ public final class HoleMap {
     return state.sparse;
   }
 
-  /// What is beyond the end of the file counts as data, and is left to the reader.
+  /// A range beyond the end of the file counts as data, so that the reader handles it.
   private Storage.DataRange nextData(Storage file, LayerState state, long at) throws IOException {
     Map.Entry<Long, Long> known = state.data.floorEntry(at);
     if (known != null && known.getValue() > at) {

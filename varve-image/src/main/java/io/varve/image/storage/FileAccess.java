@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
-/// What a file is opened for.
+/// The access mode of a file.
 public enum FileAccess {
   READ_ONLY,
   READ_WRITE

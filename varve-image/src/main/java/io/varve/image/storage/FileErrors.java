@@ -12,8 +12,8 @@ import java.nio.file.NoSuchFileException;
 public final class FileErrors {
   private FileErrors() {}
 
-  /// @param name the path as the user knows it
-  /// @param doing what was being done, with position and length where it has them
+  /// @param name the path for the message
+  /// @param doing the failed operation, with its position and length if it has any
   public static IOException of(String name, String doing, SystemCallException e) {
     String reason = doing + ": " + e.reason();
     IOException result =

@@ -18,9 +18,9 @@ import java.util.List;
 /// | [#REMAKER] | a program that overwrites a file with a new raw image | write, resize | resize | 101 103 203 |
 /// | [#WRITER] | a VM, any read-write opener | read, write, resize | write, resize | 100 101 103 201 203 |
 public enum LockMode {
-  /// No locks: for a file that nobody else can reach, or a file system that has none.
+  /// No locks: for a file that no other process can access, or a file system that has none.
   NONE(List.of(), List.of()),
-  /// Reads a file that a writer may be changing; what is read may be torn.
+  /// Reads a file that a writer may be changing; reads may be torn.
   FORCE_SHARE(List.of(Permission.READ), List.of()),
   /// Reads together with other readers, never with a writer.
   SHARED_READER(List.of(Permission.READ), List.of(Permission.WRITE, Permission.RESIZE)),

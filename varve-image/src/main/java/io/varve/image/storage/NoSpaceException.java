@@ -3,8 +3,8 @@ package io.varve.image.storage;
 
 import java.io.IOException;
 
-/// The file system is full, or a fixed-size storage would have to grow. What was written before
-/// stays valid; free space and try again.
+/// The file system is full, or a fixed-size storage would have to grow. Earlier writes stay valid;
+/// free space and try again.
 public final class NoSpaceException extends IOException {
   private static final long serialVersionUID = 1L;
 

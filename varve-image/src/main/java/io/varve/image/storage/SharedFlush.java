@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A failure is permanent: all waiting and later callers receive it.
 final class SharedFlush {
-  /// Makes durable what was written before it was called.
+  /// Makes all writes that preceded the call durable.
   @FunctionalInterface
   interface Host {
     void flush() throws IOException;

@@ -27,7 +27,7 @@ import java.nio.ByteBuffer;
 /// [ReadOnlyStorageException] from every mutating method; everything else is an `IOException` whose
 /// message begins with [#name()].
 public interface Storage extends Closeable {
-  /// The name that messages carry: a path as the user knows it.
+  /// The name for messages, normally the path that the user gave.
   String name();
 
   /// Length in bytes now; for a block device its fixed size.
@@ -100,7 +100,7 @@ public interface Storage extends Closeable {
   @org.jspecify.annotations.Nullable
   DataRange nextData(long position) throws IOException;
 
-  /// What this storage can do; constant for its lifetime.
+  /// The capabilities of this storage, which are constant for its lifetime.
   StorageCapabilities capabilities();
 
   boolean readOnly();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
-/// What a storage can do beyond reading and writing.
+/// The optional capabilities of a storage.
 ///
 /// @param punch hole punching is supported
 /// @param reflink ranges can be shared with another file on the same file system (FICLONERANGE)

@@ -62,7 +62,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
   private final Context context;
   private final Resolver resolver;
   private final JobRunner runner;
-  private final SnapshotTrash graces;
+  private final SnapshotTrash trash;
   private final Compaction compaction;
   private final DeferredMerges staying;
   private final StaleChains chains;
@@ -74,11 +74,11 @@ public final class JobsImpl implements Jobs, OwnJobs {
       DeferredMerges staying,
       StaleChains chains,
       JobRunner runner,
-      SnapshotTrash graces) {
+      SnapshotTrash trash) {
     this.context = context;
     this.resolver = resolver;
     this.runner = runner;
-    this.graces = graces;
+    this.trash = trash;
     this.compaction = compaction;
     this.staying = staying;
     this.chains = chains;
@@ -133,7 +133,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
       @Nullable String pool, BiConsumer<String, VarveException> notFreed, boolean unattended) {
     return Problems.guard(() -> {
       UUID only = pool == null ? null : resolver.pool(pool).row().id();
-      graces.collectDue(only, notFreed);
+      trash.collectDue(only, notFreed);
       staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);
       Set<UUID> jobs = runner.runAll(row -> only == null || row.pool().equals(only));

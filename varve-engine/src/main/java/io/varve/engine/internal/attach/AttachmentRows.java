@@ -112,7 +112,7 @@ public final class AttachmentRows {
   }
 
   /// True if this host wrote the row since it booted. Only then may its socket and guest address be
-  /// used: a pool can come from a stranger, who cannot know the boot ID.
+  /// used: a pool may come from an untrusted party, which cannot know the boot ID.
   public boolean isLocal(Attachment row) {
     return row.owner().boot().equals(host().bootId());
   }

@@ -260,7 +260,7 @@ public final class AttachmentStore {
     }
   }
 
-  /// Does what a running server does when it closes a revoked disk.
+  /// Performs the cleanup that a running server does when it closes a revoked disk.
   ///
   /// @param revoked null if an earlier call has revoked it
   private @Nullable Attachment finishWithoutServer(

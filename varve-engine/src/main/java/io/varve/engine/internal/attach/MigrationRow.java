@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What a [Migration] adds to the [OwnerRow] of one disk. It counts only while that row is moving
-/// and has this epoch, so nothing else that changes an owner needs to know of it.
+/// The migration state that extends the [OwnerRow] of one disk; see [Migration]. It is valid only
+/// while that row is moving and has this epoch, so other code that changes an owner can ignore it.
 ///
 /// @param attachment the epoch of the source's attachment; null if QEMU opens the file
 record MigrationRow(

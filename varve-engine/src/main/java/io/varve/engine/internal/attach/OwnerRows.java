@@ -43,7 +43,7 @@ public final class OwnerRows {
     return host.id().equals(attachments.host().id());
   }
 
-  /// The owner of a disk; empty if it is at rest or does not exist.
+  /// The owner of a disk; empty if no host owns it or it does not exist.
   public Optional<DiskOwner> of(CatalogTx tx, UUID pool, UUID disk) {
     return owner(
         tx,

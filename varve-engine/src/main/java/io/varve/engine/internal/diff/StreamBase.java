@@ -19,8 +19,8 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the snapshot of the target that is the base of a stream: by its identity, which a received
-/// snapshot keeps; else by the digest of its content, where the stream has one.
+/// Finds the target's snapshot that is the base of a stream. It matches by identity, which a
+/// received snapshot keeps, and otherwise by content digest if the stream has one.
 final class StreamBase {
   private final StreamDependencies deps;
   private final Resolver.Found found;

@@ -13,7 +13,7 @@ import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
 import io.varve.engine.internal.tree.Resolver;
 
-/// What applying a diff stream needs from the lower packages.
+/// The lower-level services that applying a diff stream depends on.
 public record StreamDependencies(
     Context context,
     Journal journal,

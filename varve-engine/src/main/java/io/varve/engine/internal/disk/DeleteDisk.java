@@ -136,7 +136,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
     }
   }
 
-  /// What happens to a disk's layers.
+  /// The effect of the delete on a disk's layers.
   ///
   /// @param doomed those that only this disk reads, children before parents
   /// @param kept those that other disks read

@@ -250,7 +250,8 @@ public final class DisksImpl implements Disks {
             .map(each -> {
               UUID family = each.disk().family();
               DiskView view = diskViews.of(each, Objects.requireNonNull(families.get(family)));
-              return told(view, each.disk(), Objects.requireNonNull(chains.get(family)));
+              return withChainProblem(
+                  view, each.disk(), Objects.requireNonNull(chains.get(family)));
             })
             .sorted(Comparator.comparing(DiskView::pool).thenComparing(DiskView::name))
             .toList()
@@ -260,7 +261,7 @@ public final class DisksImpl implements Disks {
   }
 
   /// Adds any missing or replaced layer as the view's problem.
-  private static DiskView told(DiskView view, DiskRow disk, ChainHealth chain) {
+  private static DiskView withChainProblem(DiskView view, DiskRow disk, ChainHealth chain) {
     String problem = view.problem() == null ? chain.problem(disk) : null;
     return problem == null ? view : view.withProblem(problem);
   }
@@ -272,7 +273,7 @@ public final class DisksImpl implements Disks {
       Family family = context.read(tx -> Family.read(tx, found.disk().family()));
       DiskView view = diskViews.of(found, family);
       return DiskViews.marked(
-          told(view, found.disk(), new ChainHealth(found.site(), family, spaces)));
+          withChainProblem(view, found.disk(), new ChainHealth(found.site(), family, spaces)));
     });
   }
 

@@ -215,7 +215,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     return Math.ceilDiv(Math.ceilDiv(size, tableCovers) * 8, cluster) * cluster;
   }
 
-  /// A server completes a request whose sender has died.
+  /// Waits for the server, which completes a request even if its sender has died.
   private void awaitServer(PoolSite site, UUID disk) throws IOException {
     String server =
         writers.serverOf(
@@ -225,7 +225,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     }
   }
 
-  /// So does a hypervisor.
+  /// Waits for the hypervisor, which also completes a request whose sender has died.
   private void awaitVm(String name, Path file) throws IOException {
     if (!ImageUse.of(file).written()) {
       return;

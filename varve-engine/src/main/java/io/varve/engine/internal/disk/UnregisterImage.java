@@ -64,7 +64,7 @@ public final class UnregisterImage extends StepListOperation<UnregisterImage.Unr
     steps.step("unmark", () -> unmark(Path.of(it.file), it.disk)).commit(tx -> commit(tx, it.disk));
   }
 
-  /// A file that is another disk's by now, or too damaged to be opened, is left as it is.
+  /// Leaves the file unchanged if it now belongs to another disk, or is too damaged to be opened.
   private static void unmark(Path file, UUID disk) throws IOException {
     if (!Files.exists(file)) {
       return;

@@ -13,7 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/// Reports the attached disks that no server has open. Their guests are waiting, or are gone.
+/// Reports the attached disks that no server has open. Their guests are waiting, or have exited.
 
 final class AttachmentDoctor {
   private AttachmentDoctor() {}

@@ -302,7 +302,7 @@ final class FoundDisks {
     return newest;
   }
 
-  /// True if a VM writes to it now. What it wrote may not show in the index yet.
+  /// True if a VM is writing to the layer. Its writes may not be in the index yet.
   private static boolean isWritten(FoundLayer layer) throws IOException {
     return ImageUse.of(layer.file()).written();
   }

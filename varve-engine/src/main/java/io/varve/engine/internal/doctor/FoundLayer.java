@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What a rescan read from one layer file.
+/// The information that a rescan read from one layer file.
 ///
 /// @param spelled the file name to store in the metadata
 /// @param size the virtual size in bytes

@@ -251,17 +251,17 @@ final class LayerDoctor {
 
   private void writes(FoundLayer layer) throws IOException {
     boolean workedWith;
-    try (Qcow2Layer look = LayerFiles.openToLook(layer.file())) {
-      workedWith = look.isWorkedWith();
+    try (Qcow2Layer image = LayerFiles.openToLook(layer.file())) {
+      workedWith = image.isWorkedWith();
     }
     new FrozenWrites(site, findings).look(layer, workedWith);
   }
 
   private void health(Path file, FoundLayer layer) throws IOException {
     boolean dirty;
-    try (Qcow2Layer look = LayerFiles.openToLook(file)) {
-      dirty = look.info().dirty();
-      if (look.redoStatus().replayed() > 0) {
+    try (Qcow2Layer image = LayerFiles.openToLook(file)) {
+      dirty = image.info().dirty();
+      if (image.redoStatus().replayed() > 0) {
         findings.mend(
             Kind.AWAITS_SERVER,
             file,

@@ -76,10 +76,11 @@ final class BlockChecksums {
     return (long) checksums.length * Blocks.SIZE;
   }
 
-  /// What is recorded at a block.
+  /// The checksum entry for a block.
   ///
-  /// @param checksum null if nothing is
-  /// @param end where that stops applying; beyond the block only for zeros and for gaps
+  /// @param checksum null if none is recorded
+  /// @param end the end of the range that the entry covers; beyond the block only for zeros and for
+  ///   gaps
   record Entry(@Nullable Integer checksum, long end) {}
 
   Entry at(long offset) {

@@ -16,8 +16,8 @@ import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.UUID;
 
-/// Replaces the checksums of a received snapshot by those of its original's data. What differs is
-/// then damage, which [LayerRepair] repairs.
+/// Replaces the checksums of a received snapshot with those of the original's data. Any block that
+/// differs then counts as damage, which [LayerRepair] repairs.
 final class ChecksumAdoption {
   private final Context context;
   private final PoolSite site;

@@ -87,7 +87,7 @@ final class ChecksumBuilder {
     }
     ChecksumFiles files = new ChecksumFiles(site);
     if (Files.exists(files.file(id))) {
-      // The row was lost, or a crash came before it.
+      // The row was lost, or a crash prevented its creation.
       return publish(layer, null, _ -> true);
     }
     List<JobRow> before = context.read(tx -> otherJobs(tx, layer, job));

@@ -21,7 +21,8 @@ final class DamageReach {
 
   private record Step(LayerRow layer, RangeSet ranges, boolean altered) {}
 
-  /// The ranges that each layer shows, without retired layers, which nobody reads directly.
+  /// The damaged ranges that are visible through each layer. Omits retired layers, which are never
+  /// read directly.
   ///
   /// @param altered a block counts only if the layers above hold no part of it; see [ChecksumRow]
   static Map<LayerRow, RangeSet> of(

@@ -52,7 +52,7 @@ final class LayerReader implements Closeable {
     this.lock = lock;
   }
 
-  /// False if a failure tells nothing about the file's content.
+  /// False if the failure is no evidence about the file's content.
   static boolean isDamage(IOException e) {
     return !(e instanceof ImageInUseException
         || e instanceof UnreplayedWritesException

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.integrity;
 
-/// Is told about every read. It may wait, or throw to stop the work.
+/// Called for every read. It may block to limit the rate, or throw to stop the work.
 @FunctionalInterface
 public interface Pace {
   void read(long bytes);

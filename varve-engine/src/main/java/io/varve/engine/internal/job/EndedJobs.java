@@ -16,8 +16,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Prunes the job history to the most recent completed jobs of each pool. Failed and cancelled jobs
-/// are kept, because they prevent their work from being queued again. So is a job that deferred the
-/// merge of a layer, while that layer exists.
+/// are kept, because they prevent their work from being queued again. A job that deferred the merge
+/// of a layer is kept while that layer exists.
 public final class EndedJobs {
   /// The number of completed jobs kept per pool.
   public static final int MOST = 1000;

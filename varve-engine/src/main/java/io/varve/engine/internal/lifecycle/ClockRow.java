@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What a pool has observed of the clock.
+/// A pool's record of clock anomalies.
 ///
 /// @param trashDoubtedSince when an undelete period was first found to have ended suspiciously long
 ///   ago; null if none has

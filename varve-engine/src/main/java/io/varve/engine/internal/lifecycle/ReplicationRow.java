@@ -54,7 +54,7 @@ public record ReplicationRow(
                       Boolean.parseBoolean(in.textOrNull())))
           .ownedBy(ReplicationRow::disk);
 
-  /// What the receiver has.
+  /// The replica's recorded position on the receiver.
   ///
   /// @param base the snapshot that was sent last
   /// @param pending the replica has not been moved to `base`

@@ -60,7 +60,7 @@ public record SuccessionRow(UUID disk, long generation, String host, List<UUID> 
         row -> new ReplicaRow(row.disk(), source, row.base(), row.sender(), row.vm(), row.vmId()));
   }
 
-  /// Where the source is, for messages.
+  /// Describes the source's location, for messages.
   public static String describe(long generation, String host) {
     return "%s (generation %d)"
         .formatted(host.isEmpty() ? "another host" : "host '" + host + "'", generation);

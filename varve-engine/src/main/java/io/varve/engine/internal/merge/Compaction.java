@@ -54,7 +54,7 @@ public final class Compaction {
     this.reclaim = reclaim;
   }
 
-  /// What triggered the compaction.
+  /// The trigger of the compaction.
   private enum Mode {
     /// A dry run of `MANUAL`, which does all possible work and retries cancelled jobs.
     DRY_RUN,

@@ -35,7 +35,7 @@ final class LogFile implements Closeable {
   private final Path path;
   private final Fd fd;
 
-  /// As of the last [#read] or [#isCurrent].
+  /// The file's status at the last [#read] or [#isCurrent].
   private @Nullable FileStat stat;
 
   private LogFile(Path path, Fd fd) {

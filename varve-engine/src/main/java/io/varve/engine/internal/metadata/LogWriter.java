@@ -85,7 +85,7 @@ final class LogWriter implements AutoCloseable {
       }
     }
     if (base.end() == base.baseLength()) {
-      // Whoever renamed this file into place may not have flushed the directory yet.
+      // The process that renamed this file into place may not have flushed the directory yet.
       Directories.flush(LayerFiles.folderOf(log.path()));
     }
     LogFormat.Encoded encoded = LogFormat.changes(changed, changes, base.last().number() + 1);

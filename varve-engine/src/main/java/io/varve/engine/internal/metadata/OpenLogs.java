@@ -25,7 +25,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// What all transactions of one engine share: its [PoolLog]s and the catalog. Thread-safe.
+/// The state that all transactions of one engine share: its [PoolLog]s and the catalog.
+/// Thread-safe.
 final class OpenLogs {
   private record PoolList(List<PoolRow> pools, long nanos) {}
 
@@ -144,7 +145,7 @@ final class OpenLogs {
     }
   }
 
-  /// Deletes what the home keeps about a pool that was removed from the catalog.
+  /// Deletes this home's files for a pool that was removed from the catalog.
   void forget(PoolRow pool) {
     poolsChanged();
     PoolLog log = of(pool);

@@ -50,7 +50,7 @@ final class PoolLog {
   /// @param nanos when the read began, or when the commit had ended
   private record Timed(LogState state, long nanos) {}
 
-  /// Fetches what follows a known state.
+  /// Fetches the part of the log that follows a known state.
   @FunctionalInterface
   interface Source {
     LogFormat.Chunk after(@Nullable LogState known) throws IOException;
@@ -69,7 +69,7 @@ final class PoolLog {
   /// Queues this engine's writers, which would otherwise poll the file lock against each other.
   private final ReentrantLock writers = new ReentrantLock(true);
 
-  /// The newest transaction that this home knows to have been durable.
+  /// The newest transaction that this home has confirmed as durable.
   private volatile CommitLine acknowledged;
 
   private volatile @Nullable LogState cached;
@@ -203,7 +203,7 @@ final class PoolLog {
     return publish(state, System.nanoTime());
   }
 
-  /// The rows in memory, else the home's cached copy, else whatever the catalog has.
+  /// Returns the rows in memory, falling back to the home's cached copy and then to the catalog.
   LogState lastKnown(@Nullable CatalogTx catalog) {
     LogState known = peek();
     if (known == null && cached == null) {
@@ -301,7 +301,7 @@ final class PoolLog {
     return committed(new LogState(tables, version, null, length, length, encoded.commit()));
   }
 
-  /// Reads the whole log. Returns what is wrong with it, or null.
+  /// Reads the whole log. Returns its damage, or null if it is intact.
   @Nullable VarveException damage() throws IOException {
     try {
       format.decode(null, fetch(null), _ -> {});

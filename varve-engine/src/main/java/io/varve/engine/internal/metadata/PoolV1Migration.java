@@ -21,7 +21,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /// Moves the rows of a format 1 pool from its users' catalogs into its log. The first home to
-/// migrate creates the log, and each later one adds the disks that only it knows.
+/// migrate creates the log, and each later one adds the disks that only its catalog lists.
 final class PoolV1Migration {
   private final PoolLog log;
   private final PoolSite site;

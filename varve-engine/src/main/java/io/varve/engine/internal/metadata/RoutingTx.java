@@ -132,7 +132,7 @@ final class RoutingTx implements CatalogTx, RawRows {
     return pools.unavailable(pool);
   }
 
-  /// Does for external pools what [Tables#finish] does within one log.
+  /// The equivalent of [Tables#finish] for external pools.
   void deleteExternalOrphans() {
     for (PoolRow pool : deletedInCatalog.isEmpty() ? List.<PoolRow>of() : pools.external()) {
       Tables features = pools.readFeatureRows(pool.id());

@@ -127,7 +127,7 @@ public final class Tables implements CatalogTx, RawRows {
     return fork;
   }
 
-  /// Deletes what belonged to the rows that this transaction has deleted, and returns all its
+  /// Deletes the dependents of the rows that this transaction has deleted, and returns all its
   /// changes. A row that was deleted and inserted again, as by a rescan, loses nothing.
   List<Changes.Change> finish() {
     for (Changes.Change change : changes.list()) {

@@ -18,7 +18,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// What every part of the engine shares.
+/// The dependencies that all parts of the engine share.
 ///
 /// @param rows the metadata of all pools
 /// @param otherHosts set once the host is known to be in a cluster
@@ -49,7 +49,7 @@ public record Context(
     return new Context(config.withProgress(progress), locks, visible, otherHosts);
   }
 
-  /// The pools for a listing that goes on to read their files. Warns about each pool whose file
+  /// The pools for a listing that will also read their files. Warns about each pool whose file
   /// system hangs, and omits it.
   public List<PoolRow> respondingPools() {
     List<PoolRow> responding = new ArrayList<>();

@@ -17,10 +17,10 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Closes files that every user can read, without locking out a user of the disks.
+/// Restricts access to world-readable files, without locking out a user of the disks.
 ///
-/// A VM's user is derived from the files, so this also holds for stopped and unregistered VMs:
-/// whoever may write to a disk's active layer must be able to read its snapshots and their backing
+/// A VM's user is derived from the files, so this also holds for stopped and unregistered VMs: a
+/// user who may write to a disk's active layer must be able to read its snapshots and their backing
 /// files. If libvirt changes the owner of the active layer, it changes theirs too.
 ///
 /// The caller holds the locks of the layers.
@@ -165,7 +165,7 @@ public final class Exposure {
         Ownership.permissions((mode & OWNER_ALL) | groupBits));
   }
 
-  /// The mode changes last, so a failure removes nobody's access.
+  /// The mode is changed last, so that no user loses access after a failure.
   public static void apply(Ownership closed, Path file) throws IOException {
     Fence.confirmHeld();
     Ownership now = Ownership.of(file);

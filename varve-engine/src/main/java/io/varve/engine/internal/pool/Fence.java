@@ -254,7 +254,7 @@ public final class Fence implements AutoCloseable {
   /// Rules 1 and 2: opens a file for writing, locks it, and confirms this thread's other locks.
   ///
   /// @param mode [LockMode#NONE] if another descriptor holds the image lock. This one then takes a
-  ///   lock that excludes nobody
+  ///   lock that excludes no other process
   public static FileStorage openForWriting(Path file, LockMode mode) throws IOException {
     FileStorage storage =
         mode == LockMode.NONE
@@ -287,7 +287,7 @@ public final class Fence implements AutoCloseable {
   public static void setWritable(Path file, boolean writable) throws IOException {
     renew(HELD.get());
     if (writable && (Ownership.bits(file) & PoolAccess.GROUP_READ) != 0) {
-      // Freezing also took it from a group that shares the pool.
+      // Freezing also removed the write permission of a group that shares the pool.
       Path folder = LayerFiles.folderOf(file);
       int shared = PoolAccess.groupBits(folder);
       if (shared != 0 && Ownership.of(file).group() == Ownership.of(folder).group()) {
@@ -303,8 +303,8 @@ public final class Fence implements AutoCloseable {
     Files.setPosixFilePermissions(file, mode);
   }
 
-  /// Returns the path at which to build a new file before [#publish] gives it its name. Nobody else
-  /// uses that path, so writes to it need no lock.
+  /// Returns the path at which to build a new file before [#publish] gives it its name. No other
+  /// process uses that path, so writes to it need no lock.
   public Path staged(Path file) throws IOException {
     String name = file.getFileName() + PoolSite.UNFINISHED;
     return site.virtual() ? work().resolve(name) : file.resolveSibling(name);
@@ -584,7 +584,7 @@ public final class Fence implements AutoCloseable {
       try {
         renew();
       } catch (StoreException _) {
-        // It is recorded in the call. What was committed before the loss stands.
+        // The loss is recorded in the call. Changes that were committed before it remain valid.
       }
     }
     if (work != null) {

@@ -23,7 +23,7 @@ public final class JobWaitException extends RuntimeException {
     this.awaited = awaited;
   }
 
-  /// A person has to do something, which the message names.
+  /// The job needs a user action, which the message describes.
   public static JobWaitException blocked(String reason) {
     return new JobWaitException(reason, Awaited.PERSON);
   }

@@ -236,7 +236,8 @@ public final class LayerFiles {
     return Qcow2Layer.open(unfrozen(file, LockMode.FILLER), readWrite().withRequireWhole(true));
   }
 
-  /// Repairs a layer that nobody has open, after replaying its redo log. It is left unfrozen.
+  /// Repairs a layer that is not open in any process, after replaying its redo log. It is left
+  /// unfrozen.
   public static void repair(Path file, RepairMode mode) throws IOException {
     try (FileStorage storage = claim(file)) {
       RedoLogs.local().replay(storage);
@@ -333,7 +334,7 @@ public final class LayerFiles {
     Fence.setWritable(file, false);
   }
 
-  /// Takes a writer's lock, which proves that nobody uses the file. The image may be damaged.
+  /// Takes a writer's lock, which proves that the file is not in use. The image may be damaged.
   public static FileStorage claim(Path file) throws IOException {
     thaw(file);
     return Fence.openForWriting(file, LockMode.WRITER);

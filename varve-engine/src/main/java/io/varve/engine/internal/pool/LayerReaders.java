@@ -19,7 +19,7 @@ import java.util.UUID;
 /// Finds programs that read a layer through an overlay outside the pool.
 ///
 /// In a shared pool the readers may be on any host, and a FUSE mount does not list its locks in
-/// `/proc`. Each host therefore looks at the names of the files that its processes have open.
+/// `/proc`. Each host therefore checks the names of the files that its processes have open.
 public final class LayerReaders {
 
   private static final String DELETED = " (deleted)";

@@ -3,7 +3,7 @@ package io.varve.engine.internal.pool;
 
 import java.util.UUID;
 
-/// What a lock protects. Its name is the prefix of its holder's work folder.
+/// The resource that a lock protects. Its name is the prefix of its holder's work folder.
 ///
 /// @param exclusive whether the holder may change files
 record LockScope(String name, boolean exclusive) {

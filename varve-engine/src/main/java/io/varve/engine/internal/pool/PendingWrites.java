@@ -21,7 +21,7 @@ public final class PendingWrites {
     }
   }
 
-  /// Replays them if possible. Returns true if they were given up instead.
+  /// Replays them if possible. Returns true if they were discarded instead.
   ///
   /// @throws io.varve.image.ImageInUseException if a program has the layer open for writing
   public static boolean discard(Path layer) throws IOException {

@@ -104,7 +104,7 @@ public final class PoolLocks {
     return attempt(site, family, true);
   }
 
-  /// Returns true if the family is locked. Takes no lock, so it blocks nobody.
+  /// Returns true if the family is locked. Takes no lock, so it blocks no other caller.
   public boolean isTaken(PoolSite site, UUID family) throws IOException {
     Path file = lockFile(site);
     if (!Files.exists(file)) {
@@ -225,7 +225,8 @@ public final class PoolLocks {
         "Wait until it has finished, then try again.");
   }
 
-  /// Every lock that any release takes in the lock file, or null at once if one is held.
+  /// Acquires every lock that any release uses in the lock file. Returns null immediately if one is
+  /// held.
   public @Nullable Held tryEverything(PoolSite site) throws IOException {
     long gap = Fence.CONFIRMATION_BYTE;
     Taking taking =

@@ -37,14 +37,14 @@ public interface Rows extends Catalog {
   /// True if the pool and this home's files about it were last seen in the current format.
   boolean isMigrated(PoolSite site);
 
-  /// Completes the pool's migration, and throws what prevents it or any change from this host. Call
-  /// it before taking a lock.
+  /// Completes the pool's migration, and throws if that fails or this host may not change the pool.
+  /// Call it before taking a lock.
   void requireWritable(PoolSite site);
 
   /// Why this host may only read the pool, or null: another host uses it, and a mount is unsafe.
   @Nullable VarveException hostRefusal(PoolSite site);
 
-  /// Reads the whole log of a pool that is present. Returns what is wrong with it, or null.
+  /// Reads the whole log of a pool that is present. Returns its damage, or null if it is intact.
   @Nullable VarveException damage(PoolSite site) throws IOException;
 
   /// Describes acknowledged transactions that the log was found to lack, until [#rescanned].

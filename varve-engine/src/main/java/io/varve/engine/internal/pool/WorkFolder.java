@@ -193,8 +193,8 @@ record WorkFolder(Path path, boolean reserve) {
         Files.deleteIfExists(LayerFiles.folderOf(path));
       }
     } catch (IOException _) {
-      // The operation's outcome stands. The next holder of the lock removes the folder, or reports
-      // why it cannot.
+      // This does not affect the operation's outcome. The next holder of the lock removes the
+      // folder, or reports why it cannot.
     }
   }
 }

@@ -274,7 +274,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
     if (isMarked(site, file)) {
       unmark(at, file);
     } else if (at.equals(file.source()) && file.mode().startsWith("rw")) {
-      // Nothing was done to it, and it may be another file by now.
+      // The file was not modified, and may since have been replaced.
       return;
     }
     Path to = file.source();

@@ -46,8 +46,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// 1. Every layer gets its name in the pool, as a copy or as a hard link. No source file changes.
 /// 2. The VM switches to the new active layers. This is the commit point of each disk.
-/// 3. The linked files, which are read-only for the VM by now, get their headers and lose their old
-///    names.
+/// 3. The linked files, which the VM now only reads, get their headers and lose their old names.
 public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
   private final VmConnector connector;
 

@@ -58,7 +58,7 @@ public final class ForeignSnapshots {
         .orElse(null);
   }
 
-  /// What the adoption leaves out of these snapshots.
+  /// Describes the parts of these snapshots that the adoption omits.
   ///
   /// @param adopted the snapshot names that each device has in Varve
   public List<String> notes(Map<String, List<String>> adopted) {

@@ -55,7 +55,7 @@ public final class Handover {
   private static final Duration POLL = Duration.ofMillis(100);
   private static final int POLLS_UNTIL_ENDED = 600;
 
-  /// What recovery finds.
+  /// The state that recovery finds.
   public enum Outcome {
     SWITCHED,
     NOT_SWITCHED,

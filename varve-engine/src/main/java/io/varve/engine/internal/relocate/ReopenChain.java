@@ -77,7 +77,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
         });
   }
 
-  /// Gives up if the guest writes faster than QEMU copies, because the family is locked meanwhile.
+  /// Aborts if the guest writes faster than QEMU copies, because the family is locked meanwhile.
   private Progress bounded(DiskRow disk, long layerBytes) {
     Progress progress = context.progress("refresh " + disk.name());
     return (done, total) -> {

@@ -107,7 +107,7 @@ public final class StaleChains {
 
   /// Refreshes the disks that hold enough to justify the pause, if their pool allows that.
   ///
-  /// @param failed receives what was not done, and why
+  /// @param failed receives each failure
   public void refreshDue(List<PoolSite> pools, BiConsumer<String, VarveException> failed)
       throws IOException {
     refresh(disksOf(pools), true, failed);

@@ -239,7 +239,7 @@ final class VmAdoption {
     return plan.layer(Objects.requireNonNull(plan.parent()));
   }
 
-  /// Recovery needs the registration, and so does a VM that has a disk in the pool by now.
+  /// Recovery needs the registration, and so does a VM that already has a disk in the pool.
   private void unregisterIfUnchanged(String name, Exception failure) {
     try {
       if (vms.show(name).disks().stream().allMatch(disk -> disk.disk() == null)) {

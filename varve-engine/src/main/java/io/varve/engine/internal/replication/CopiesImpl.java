@@ -42,38 +42,43 @@ public final class CopiesImpl implements Copies, Replicas {
   /// A daily replication, with some slack.
   private static final Duration RECENT = Duration.ofHours(26);
 
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final Schedules schedules;
-  private final ReplicationState book;
+  private final ReplicationState replication;
   private final FollowedSources follows;
 
-  public CopiesImpl(ReplicationDependencies parts, EngineServices services, Schedules schedules) {
-    this.parts = parts;
+  public CopiesImpl(
+      ReplicationDependencies dependencies, EngineServices services, Schedules schedules) {
+    this.dependencies = dependencies;
     this.services = services;
     this.schedules = schedules;
-    this.book = new ReplicationState(parts.context());
-    this.follows = new FollowedSources(parts.context(), services, schedules);
+    this.replication = new ReplicationState(dependencies.context());
+    this.follows = new FollowedSources(dependencies.context(), services, schedules);
   }
 
   @Override
   public Connection connect(InputStream in, OutputStream out) {
     return Problems.guard(() ->
         Sender.open(
-            parts, services, this::sendOne, new WireProtocol(in, out, "the receiver"), null));
+            dependencies,
+            services,
+            this::sendOne,
+            new WireProtocol(in, out, "the receiver"),
+            null));
   }
 
   @Override
   public Connection connect(String pool, @Nullable String disk) {
     return Problems.guard(() ->
         LocalReceiver.connect(
-            new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, null),
+            new ReplicaPool(dependencies, services, dependencies.resolver().pool(pool), disk, null),
             this::sendOne));
   }
 
   @Override
   public Run begin(List<String> disks, Snapshotting policy) {
-    return new ReplicationRun(parts, services, schedules, disks, policy);
+    return new ReplicationRun(dependencies, services, schedules, disks, policy);
   }
 
   @Override
@@ -90,7 +95,8 @@ public final class CopiesImpl implements Copies, Replicas {
       OutputStream out) {
     Problems.guard(() -> {
       ReplicaPool target =
-          new ReplicaPool(parts, services, parts.resolver().pool(pool), disk, checked(sender));
+          new ReplicaPool(
+              dependencies, services, dependencies.resolver().pool(pool), disk, checked(sender));
       new Receiver(target, new WireProtocol(in, out, "the sender"), null).run();
       return true;
     });
@@ -102,7 +108,8 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public ReplicaReader open(String pool) {
-    return Problems.guard(() -> LocalReader.ofReplicas(parts, parts.resolver().pool(pool), null));
+    return Problems.guard(
+        () -> LocalReader.ofReplicas(dependencies, dependencies.resolver().pool(pool), null));
   }
 
   @Override
@@ -113,14 +120,15 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public ReplicaReader openOriginals(String pool) {
-    return Problems.guard(() -> LocalReader.ofPool(parts, parts.resolver().pool(pool)));
+    return Problems.guard(
+        () -> LocalReader.ofPool(dependencies, dependencies.resolver().pool(pool)));
   }
 
   @Override
   public void serveOriginals(String pool, InputStream in, OutputStream out) {
     Problems.guard(() -> {
       new ReadServer(
-              LocalReader.ofPool(parts, parts.resolver().pool(pool)),
+              LocalReader.ofPool(dependencies, dependencies.resolver().pool(pool)),
               new WireProtocol(in, out, "the reader"))
           .run();
       return true;
@@ -129,14 +137,14 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public ReplicaReader openDisks(List<DiskAddress> disks) {
-    return LocalReader.ofDisks(parts, List.copyOf(disks));
+    return LocalReader.ofDisks(dependencies, List.copyOf(disks));
   }
 
   @Override
   public void serve(String pool, @Nullable String sender, InputStream in, OutputStream out) {
     Problems.guard(() -> {
       LocalReader reader =
-          LocalReader.ofReplicas(parts, parts.resolver().pool(pool), checked(sender));
+          LocalReader.ofReplicas(dependencies, dependencies.resolver().pool(pool), checked(sender));
       new ReadServer(reader, new WireProtocol(in, out, "the reader")).run();
       return true;
     });
@@ -146,7 +154,8 @@ public final class CopiesImpl implements Copies, Replicas {
   public Map<UUID, DiskAddress> fetch(
       ReplicaReader source, Map<String, String> names, String pool, boolean memory) {
     return Problems.guard(() ->
-        new TreeFetch(parts, services, source, parts.resolver().pool(pool)).run(names, memory));
+        new TreeFetch(dependencies, services, source, dependencies.resolver().pool(pool))
+            .run(names, memory));
   }
 
   @Override
@@ -176,7 +185,7 @@ public final class CopiesImpl implements Copies, Replicas {
     return Problems.guard(() -> {
       List<Followed> followed = followed();
       List<CopyView> views = new ArrayList<>();
-      for (PoolRow pool : parts.context().read(CatalogTx::pools)) {
+      for (PoolRow pool : dependencies.context().read(CatalogTx::pools)) {
         try {
           addViews(new PoolSite(pool), followed, views);
         } catch (IOException | VarveException e) {
@@ -190,10 +199,10 @@ public final class CopiesImpl implements Copies, Replicas {
 
   private void addViews(PoolSite site, List<Followed> followed, List<CopyView> views)
       throws IOException {
-    parts.context().requireCurrent(site);
-    for (ReplicationRow row : book.all(site)) {
-      DiskRow disk = parts.context().read(tx -> tx.disk(row.disk())).orElse(null);
-      if (disk != null && !HiddenPools.hides(parts.context(), row.destination())) {
+    dependencies.context().requireCurrent(site);
+    for (ReplicationRow row : replication.all(site)) {
+      DiskRow disk = dependencies.context().read(tx -> tx.disk(row.disk())).orElse(null);
+      if (disk != null && !HiddenPools.hides(dependencies.context(), row.destination())) {
         views.add(view(new Resolver.Found(site, disk), row, followed));
       }
     }
@@ -218,16 +227,16 @@ public final class CopiesImpl implements Copies, Replicas {
         current ? 0 : Math.max(1, missing.size()),
         lapsed ? ReplicationLapse.PROBLEM : row.problem().isEmpty() ? null : row.problem(),
         following,
-        book.omitted(found, history, ReplicationState.received(row, history)),
+        replication.omitted(found, history, ReplicationState.received(row, history)),
         notHere && !lapsed);
   }
 
   /// True if this home was not the last to follow the disk, and the replica is recent or current.
   private boolean isKeptUpElsewhere(Resolver.Found disk, ReplicationRow row, boolean current) {
     Instant last = row.position().time();
-    return !FollowerRow.isThisHome(parts.context(), disk.disk(), row.destination())
+    return !FollowerRow.isThisHome(dependencies.context(), disk.disk(), row.destination())
         && last != null
-        && (last.plus(RECENT).toEpochMilli() > parts.context().now()
+        && (last.plus(RECENT).toEpochMilli() > dependencies.context().now()
             || (current
                 && !services.disks().show(DiskAddress.parseDisk(disk.address())).changedSince()));
   }
@@ -239,8 +248,8 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public void failed(DiskAddress disk, String to, String why) {
     Problems.guard(() -> {
-      Resolver.Found found = parts.resolver().disk(disk);
-      book.failed(found, to, why, isFollowed(followed(), found.address(), to));
+      Resolver.Found found = dependencies.resolver().disk(disk);
+      replication.failed(found, to, why, isFollowed(followed(), found.address(), to));
       return true;
     });
   }
@@ -248,16 +257,16 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public void forget(DiskAddress disk, String to) {
     Problems.guard(() -> {
-      Resolver.Found found = parts.resolver().disk(disk);
-      book.forget(found, to);
-      parts.replicaHolds().update(DiskAddress.parseDisk(found.address()));
+      Resolver.Found found = dependencies.resolver().disk(disk);
+      replication.forget(found, to);
+      dependencies.replicaHolds().update(DiskAddress.parseDisk(found.address()));
       return true;
     });
   }
 
   private CopyOutcome sendOne(
       Sender sender, DiskAddress disk, String as, String to, Snapshotting policy) {
-    return new ReplicationRun(parts, services, schedules, List.of(), policy)
+    return new ReplicationRun(dependencies, services, schedules, List.of(), policy)
         .sendOne(sender, disk, as, to);
   }
 }

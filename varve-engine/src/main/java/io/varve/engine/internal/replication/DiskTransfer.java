@@ -30,9 +30,9 @@ import org.jspecify.annotations.Nullable;
 /// [#finish] moves the replica to its end, and [#sendBranches] transfers the rest of the tree. The
 /// steps are separate so that the replicas of a VM move only when all of them have the snapshot.
 final class DiskTransfer {
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final EngineServices services;
-  private final ReplicationState book;
+  private final ReplicationState replication;
   private final Sender sender;
   private final Resolver.Found disk;
   private final SourceId source;
@@ -66,15 +66,15 @@ final class DiskTransfer {
 
   /// @param name of the replica
   DiskTransfer(
-      ReplicationDependencies parts,
+      ReplicationDependencies dependencies,
       EngineServices services,
       Sender sender,
       Resolver.Found disk,
       String name,
       String to) {
-    this.parts = parts;
+    this.dependencies = dependencies;
     this.services = services;
-    this.book = new ReplicationState(parts.context());
+    this.replication = new ReplicationState(dependencies.context());
     this.sender = sender;
     this.disk = disk;
     this.source = SourceId.of(disk.disk());
@@ -91,12 +91,12 @@ final class DiskTransfer {
   }
 
   Sender.Standing locate(SourceGeneration asked) throws IOException {
-    ClusterRow.requireQuorum(parts.context(), disk.site());
+    ClusterRow.requireQuorum(dependencies.context(), disk.site());
     services.disks().finish(address());
-    Sender.Standing standing =
-        new ReplicaLookup(parts.context(), sender, disk, to, asked, warnings).locate(name);
-    located = standing.replica();
-    return standing;
+    Sender.Standing answer =
+        new ReplicaLookup(dependencies.context(), sender, disk, to, asked, warnings).locate(name);
+    located = answer.replica();
+    return answer;
   }
 
   void open(SourceGeneration agreed) throws IOException {
@@ -105,14 +105,14 @@ final class DiskTransfer {
     ReplicaLookup.Target target =
         agreed.isSuperseded()
             ? new ReplicaLookup.Target(former, sender.have(former, null))
-            : new ReplicaLookup(parts.context(), sender, disk, to, agreed, warnings)
+            : new ReplicaLookup(dependencies.context(), sender, disk, to, agreed, warnings)
                 .find(name, located);
     name = target.name();
     listing = target.listing();
     entries.putAll(listing.snapshots());
     if (sender.supports(WireProtocol.TREES) && listing.exists()) {
-      // The receiver knows the snapshots of a restored or moved disk by their origins.
-      Replica.origins(parts.context(), disk)
+      // The receiver identifies the snapshots of a restored or moved disk by their origin IDs.
+      Replica.origins(dependencies.context(), disk)
           .forEach((id, origin) -> {
             Sender.Entry entry = listing.snapshots().get(origin);
             if (entry != null) {
@@ -142,11 +142,11 @@ final class DiskTransfer {
   }
 
   boolean sendsMemory() {
-    return book.sendsMemory(disk, to);
+    return replication.sendsMemory(disk, to);
   }
 
   void setMemory(boolean memory) {
-    book.setMemory(disk, to, memory);
+    replication.setMemory(disk, to, memory);
   }
 
   private UUID idThere(UUID snapshot) {
@@ -173,13 +173,13 @@ final class DiskTransfer {
         && !position.id().equals(current.id());
   }
 
-  /// @param newest the snapshot that the replica is to be moved to; null if the disk has none
+  /// @param newest the snapshot to move the replica to; null if the disk has none
   void send(@Nullable SnapshotView newest) throws IOException {
     head = newest;
     history = SourceHistory.of(services, address());
     own = history.all().stream().map(SnapshotView::id).collect(Collectors.toSet());
     if (sender.supports(WireProtocol.TREES) && listing.exists()) {
-      received.addAll(book.everSent(disk, to, history));
+      received.addAll(replication.everSent(disk, to, history));
       relabel();
     }
     if (newest == null) {
@@ -211,11 +211,11 @@ final class DiskTransfer {
       renamed = false;
       for (SnapshotView view : history.all()) {
         Sender.Entry there = entries.get(view.id());
-        String description = there == null ? "" : book.description(disk, view);
+        String description = there == null ? "" : replication.description(disk, view);
         if (there != null
             && (!there.name().equals(view.name()) || !there.description().equals(description))) {
           Sender.Entry wanted = there.with(view.name(), description);
-          String now = sender.label(name, source, wanted, book.isAutomatic(disk, view));
+          String now = sender.label(name, source, wanted, replication.isAutomatic(disk, view));
           entries.put(view.id(), there.with(now, description));
           renamed |= now.equals(view.name()) && !now.equals(there.name());
         }
@@ -232,7 +232,7 @@ final class DiskTransfer {
       }
     }
     received.addAll(ancestors);
-    Set<SnapshotView> temporary = new HashSet<>(book.temporary(disk, history.all()));
+    Set<SnapshotView> temporary = new HashSet<>(replication.temporary(disk, history.all()));
     for (SnapshotView leaf : history.all()) {
       if (received.contains(leaf.id()) || temporary.contains(leaf)) {
         continue;
@@ -249,7 +249,7 @@ final class DiskTransfer {
   }
 
   private void take(Sender.@Nullable Base base, SnapshotView next) throws IOException {
-    String description = book.description(disk, next);
+    String description = replication.description(disk, next);
     Sender.Sent done =
         sender.put(
             new Sender.Step(
@@ -257,8 +257,8 @@ final class DiskTransfer {
                 generation.isSuperseded() ? null : source,
                 base,
                 next,
-                book.taken(disk, next),
-                book.isAutomatic(disk, next),
+                replication.taken(disk, next),
+                replication.isAutomatic(disk, next),
                 description));
     copy = done.snapshot();
     String stored = done.snapshot().substring(done.snapshot().indexOf('@') + 1);
@@ -285,7 +285,7 @@ final class DiskTransfer {
         return base(abandoned);
       }
     }
-    List<SnapshotRow> backing = parts.context().read(tx -> Beneath.of(tx, disk.disk()));
+    List<SnapshotRow> backing = dependencies.context().read(tx -> Beneath.of(tx, disk.disk()));
     if (!listing.exists()) {
       return sender.supports(WireProtocol.CLONES) ? cloneOfOriginal(backing) : null;
     }
@@ -320,7 +320,7 @@ final class DiskTransfer {
     }
     Resolver.Found original = ownerOf(backing.getFirst());
     String replica =
-        Objects.requireNonNullElse(book.replicaName(original, to), original.disk().name());
+        Objects.requireNonNullElse(replication.replicaName(original, to), original.disk().name());
     Sender.Listing there;
     try {
       there = sender.have(replica, source);
@@ -343,7 +343,7 @@ final class DiskTransfer {
 
   private Resolver.Found ownerOf(SnapshotRow row) {
     return new Resolver.Found(
-        disk.site(), parts.context().read(tx -> Layers.requireDisk(tx, row.disk())));
+        disk.site(), dependencies.context().read(tx -> Layers.requireDisk(tx, row.disk())));
   }
 
   private DiskAddress addressOf(SnapshotRow row) {
@@ -387,7 +387,7 @@ final class DiskTransfer {
       }
       return;
     }
-    UUID before = book.base(disk, to);
+    UUID before = replication.base(disk, to);
     Sender.Head result = sender.head(name, idThere(newest.id()), source, vm, generation);
     moved = result.moved();
     if (!result.moved()) {
@@ -410,8 +410,8 @@ final class DiskTransfer {
   private void record(SnapshotView base, boolean current) throws IOException {
     List<UUID> others =
         history.besides(base).stream().map(SnapshotView::id).filter(received::contains).toList();
-    book.replicated(disk, to, name, base.id(), others, current, problem);
-    parts.replicaHolds().update(address());
+    replication.replicated(disk, to, name, base.id(), others, current, problem);
+    dependencies.replicaHolds().update(address());
   }
 
   /// @param upToDate the snapshot that was sent last had the disk's content when the run began
@@ -429,6 +429,6 @@ final class DiskTransfer {
         upToDate,
         List.copyOf(warnings),
         problem,
-        book.omitted(disk, history, received));
+        replication.omitted(disk, history, received));
   }
 }

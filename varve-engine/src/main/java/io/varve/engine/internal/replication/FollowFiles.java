@@ -95,7 +95,7 @@ public final class FollowFiles {
 
   /// Sorted by subject and destination.
   ///
-  /// @param damaged is told of each file that cannot be parsed
+  /// @param damaged receives each file that cannot be parsed
   List<Follow> all(Consumer<Path> damaged) throws IOException {
     List<Follow> all = new ArrayList<>(folder.all(FollowFiles::decode, damaged));
     all.sort(Comparator.comparing(Follow::subject).thenComparing(Follow::destination));

@@ -67,16 +67,21 @@ final class LocalChanges implements SnapshotChanges {
   /// @param base null for the whole snapshot
   /// @param writable checksums and damage may be recorded in its pool
   static LocalChanges open(
-      ReplicationDependencies parts,
+      ReplicationDependencies dependencies,
       @Nullable DiskAddress base,
       DiskAddress snapshot,
       boolean writable,
       Progress progress)
       throws IOException {
     DiffSource source =
-        DiffSource.open(parts.context(), parts.operations(), parts.sources(), base, snapshot);
+        DiffSource.open(
+            dependencies.context(),
+            dependencies.operations(),
+            dependencies.sources(),
+            base,
+            snapshot);
     try {
-      return new LocalChanges(parts.context(), source, writable, progress);
+      return new LocalChanges(dependencies.context(), source, writable, progress);
     } catch (IOException | RuntimeException e) {
       try (source) {
         throw e;

@@ -37,9 +37,9 @@ final class LocalContent implements SnapshotContent {
   /// The ranges with known damage when it was opened, which are not read.
   private final RangeSet damaged;
 
-  LocalContent(ReplicationDependencies parts, DiskAddress snapshot) {
-    this.context = parts.context();
-    Resolver.Found disk = parts.resolver().disk(snapshot);
+  LocalContent(ReplicationDependencies dependencies, DiskAddress snapshot) {
+    this.context = dependencies.context();
+    Resolver.Found disk = dependencies.resolver().disk(snapshot);
     this.site = disk.site();
     KnownDamage known = new KnownDamage(context);
     Optional<SnapshotRow> stored =
@@ -49,11 +49,12 @@ final class LocalContent implements SnapshotContent {
             .map(row -> Problems.guard(() -> known.in(disk.site(), row.layer())))
             .orElse(RangeSet.NONE);
     this.opened =
-        parts
+        dependencies
             .operations()
             .opening(
                 snapshot,
-                found -> parts.sources().open(found, snapshot, false, UnaryOperator.identity()));
+                found ->
+                    dependencies.sources().open(found, snapshot, false, UnaryOperator.identity()));
     UUID layer = opened.compute() == null ? stored.map(SnapshotRow::layer).orElse(null) : null;
     this.verified = new VerifiedChain(context, site, layer, opened.chain(), snapshot.toString());
   }

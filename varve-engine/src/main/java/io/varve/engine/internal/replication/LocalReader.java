@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 /// Reads disks of this home. Only what [#list] returns can be opened, so that is the one place that
 /// decides what a peer may see.
 final class LocalReader implements ReplicaReader {
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final Context context;
   private final Problems.Body<List<Source>> sources;
   private volatile Index index = new Index(Map.of(), Map.of());
@@ -66,7 +66,7 @@ final class LocalReader implements ReplicaReader {
     ALL
   }
 
-  /// What the last listing contained.
+  /// The contents of the last listing.
   private record Index(Map<UUID, Listed> snapshots, Map<UUID, SavedVmState> states) {}
 
   /// @param snapshot without its parent, unless it is a compute snapshot
@@ -78,22 +78,24 @@ final class LocalReader implements ReplicaReader {
       @Nullable UUID layer,
       @Nullable SnapshotView compute) {}
 
-  private LocalReader(ReplicationDependencies parts, Problems.Body<List<Source>> sources) {
-    this.parts = parts;
-    this.context = parts.context();
+  private LocalReader(ReplicationDependencies dependencies, Problems.Body<List<Source>> sources) {
+    this.dependencies = dependencies;
+    this.context = dependencies.context();
     this.sources = sources;
   }
 
   /// @param sender only the replicas that are recorded under this name; null for all
   static LocalReader ofReplicas(
-      ReplicationDependencies parts, PoolSite site, @Nullable String sender) throws IOException {
+      ReplicationDependencies dependencies, PoolSite site, @Nullable String sender)
+      throws IOException {
     site.requirePresent();
     return new LocalReader(
-        parts,
+        dependencies,
         () -> {
           List<Source> found = new ArrayList<>();
-          for (DiskRow disk : parts.context().read(tx -> tx.disksOfPool(site.row().id()))) {
-            ReplicaRow row = parts.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
+          for (DiskRow disk : dependencies.context().read(tx -> tx.disksOfPool(site.row().id()))) {
+            ReplicaRow row =
+                dependencies.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
             if (sender == null || (row != null && sender.equals(row.sender()))) {
               found.add(
                   new Source(disk.name(), new Resolver.Found(site, disk), row, Scope.RECEIVED));
@@ -103,23 +105,24 @@ final class LocalReader implements ReplicaReader {
         });
   }
 
-  static LocalReader ofPool(ReplicationDependencies parts, PoolSite site) throws IOException {
+  static LocalReader ofPool(ReplicationDependencies dependencies, PoolSite site)
+      throws IOException {
     site.requirePresent();
     return new LocalReader(
-        parts,
+        dependencies,
         () ->
-            parts.context().read(tx -> tx.disksOfPool(site.row().id())).stream()
+            dependencies.context().read(tx -> tx.disksOfPool(site.row().id())).stream()
                 .map(disk ->
                     new Source(disk.name(), new Resolver.Found(site, disk), null, Scope.READABLE))
                 .toList());
   }
 
-  static LocalReader ofDisks(ReplicationDependencies parts, List<DiskAddress> disks) {
+  static LocalReader ofDisks(ReplicationDependencies dependencies, List<DiskAddress> disks) {
     return new LocalReader(
-        parts,
+        dependencies,
         () ->
             disks.stream()
-                .map(parts.resolver()::disk)
+                .map(dependencies.resolver()::disk)
                 .map(found -> new Source(found.address(), found, null, Scope.ALL))
                 .toList());
   }
@@ -195,7 +198,7 @@ final class LocalReader implements ReplicaReader {
   }
 
   private List<Listed> computeSnapshots(Source disk) throws IOException {
-    List<SnapshotView> views = parts.snapshotViews().list(disk.found);
+    List<SnapshotView> views = dependencies.snapshotViews().list(disk.found);
     Map<String, UUID> byName = new HashMap<>();
     views.forEach(view -> byName.put(view.name(), view.id()));
     List<Listed> own = new ArrayList<>();
@@ -302,7 +305,7 @@ final class LocalReader implements ReplicaReader {
     return offers;
   }
 
-  /// Looks in the last listing, and then in a new one.
+  /// Searches the cached listing, and then a fresh one.
   private <T> T find(UUID id, Function<Index, Map<UUID, T>> table) {
     if (!table.apply(index).containsKey(id)) {
       list();
@@ -351,14 +354,18 @@ final class LocalReader implements ReplicaReader {
 
   @Override
   public LocalContent open(String disk, UUID snapshot) {
-    return new LocalContent(parts, address(snapshot));
+    return new LocalContent(dependencies, address(snapshot));
   }
 
   @Override
   public SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot) {
     return Problems.guard(() ->
         LocalChanges.open(
-            parts, base == null ? null : address(base), address(snapshot), false, (_, _) -> {}));
+            dependencies,
+            base == null ? null : address(base),
+            address(snapshot),
+            false,
+            (_, _) -> {}));
   }
 
   @Override

@@ -49,7 +49,7 @@ final class RangeFrames implements DiffReader.Receiver {
 
   /// The result of [#send].
   ///
-  /// @param failure why the source failed. The peer has been told, and the connection is usable
+  /// @param failure why the source failed. The peer has been notified, and the connection is usable
   record Sent(long dataBytes, @Nullable VarveException failure) {}
 
   /// @throws IOException if the connection broke

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// or changes a disk that is not the sender's [Replica].
 final class Receiver {
   private final ReplicaPool pool;
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final Context context;
   private final PoolSite site;
   private final SnapshotIntake intake;
@@ -48,11 +48,11 @@ final class Receiver {
   Receiver(ReplicaPool pool, WireProtocol wire, @Nullable Handoff handoff) {
     this.handoff = handoff;
     this.pool = pool;
-    this.parts = pool.parts();
-    this.context = parts.context();
+    this.dependencies = pool.parts();
+    this.context = dependencies.context();
     this.site = pool.site();
     // The sender shows the progress.
-    this.intake = new SnapshotIntake(parts, site, (_, _) -> {});
+    this.intake = new SnapshotIntake(dependencies, site, (_, _) -> {});
     this.wire = wire;
     this.succession = new Succession(pool, wire);
   }

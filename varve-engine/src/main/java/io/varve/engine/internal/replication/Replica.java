@@ -32,16 +32,16 @@ import org.jspecify.annotations.Nullable;
 /// A disk that receives snapshots, as it was when it was read. Its snapshots are known by their ids
 /// at the source.
 final class Replica {
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final Resolver.Found found;
   private final @Nullable ReplicaRow row;
   private final SequencedMap<UUID, SnapshotRow> received = new LinkedHashMap<>();
   private final boolean hasSnapshots;
 
-  private Replica(ReplicationDependencies parts, Resolver.Found found) throws IOException {
-    this.parts = parts;
+  private Replica(ReplicationDependencies dependencies, Resolver.Found found) throws IOException {
+    this.dependencies = dependencies;
     this.found = found;
-    Context context = parts.context();
+    Context context = dependencies.context();
     List<SnapshotRow> own = context.read(tx -> tx.snapshots(found.disk().id()));
     List<SnapshotRow> rows =
         new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())).reversed());
@@ -57,9 +57,9 @@ final class Replica {
   }
 
   /// Null if there is no such disk.
-  static @Nullable Replica find(ReplicationDependencies parts, DiskAddress address) {
+  static @Nullable Replica find(ReplicationDependencies dependencies, DiskAddress address) {
     try {
-      return require(parts, address);
+      return require(dependencies, address);
     } catch (NotFoundException e) {
       if (e.code() == ProblemCode.DISK_NOT_FOUND) {
         return null;
@@ -68,8 +68,8 @@ final class Replica {
     }
   }
 
-  static Replica require(ReplicationDependencies parts, DiskAddress address) {
-    return parts.operations().opening(address, found -> new Replica(parts, found));
+  static Replica require(ReplicationDependencies dependencies, DiskAddress address) {
+    return dependencies.operations().opening(address, found -> new Replica(dependencies, found));
   }
 
   /// The origin of each received snapshot of a disk, by its id.
@@ -104,7 +104,7 @@ final class Replica {
     }
     SourceId recorded = source();
     if (recorded != null && source != null && !recorded.isSameSender(source)) {
-      SuccessionRow now = parts.context().read(tx -> SuccessionRow.of(tx, found.disk()));
+      SuccessionRow now = dependencies.context().read(tx -> SuccessionRow.of(tx, found.disk()));
       throw now.formerSources().contains(source.disk())
           ? Succession.superseded(this, now)
           : foreign("is the replica of a disk in another pool");
@@ -162,7 +162,7 @@ final class Replica {
   }
 
   DiskAddress addressOf(SnapshotRow snapshot) {
-    return addressOf(parts.context(), found.site(), snapshot);
+    return addressOf(dependencies.context(), found.site(), snapshot);
   }
 
   /// The snapshot on which a whole disk is stored as a new branch.
@@ -190,14 +190,14 @@ final class Replica {
   }
 
   boolean hasName(String name) {
-    return parts.context().read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
+    return dependencies.context().read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
   /// Moves the disk to a received snapshot, on whichever branch that is.
   ///
   /// @return false if it has local changes; it stays as it is then
   boolean moveTo(SnapshotRow target) {
-    return parts
+    return dependencies
         .operations()
         .onDisk(
             DiskAddress.parseDisk(found.address()),
@@ -205,17 +205,18 @@ final class Replica {
               if (!now.disk().id().equals(found.disk().id())) {
                 throw foreign("is not a replica");
               }
-              if (DiskChanges.equalsSnapshot(parts.context(), now, target)
+              if (DiskChanges.equalsSnapshot(dependencies.context(), now, target)
                   && target.equals(current(now))) {
                 return true;
               }
               if (hasLocalChanges(now)) {
                 return false;
               }
-              parts.operations().requireNoGuest(List.of(now));
-              LayerRow layer = parts.context().read(tx -> Layers.require(tx, target.layer()));
-              parts.revert().revert(now, layer, null);
-              parts.reaper().collect(now.site(), now.disk().family(), false);
+              dependencies.operations().requireNoGuest(List.of(now));
+              LayerRow layer =
+                  dependencies.context().read(tx -> Layers.require(tx, target.layer()));
+              dependencies.revert().revert(now, layer, null);
+              dependencies.reaper().collect(now.site(), now.disk().family(), false);
               return true;
             });
   }
@@ -232,12 +233,12 @@ final class Replica {
 
   private boolean hasLocalChanges(Resolver.Found now) throws IOException {
     SnapshotRow current = current(now);
-    return current == null || !DiskChanges.equalsSnapshot(parts.context(), now, current);
+    return current == null || !DiskChanges.equalsSnapshot(dependencies.context(), now, current);
   }
 
   /// The nearest received snapshot in the replica's chain.
   private @Nullable SnapshotRow current(Resolver.Found now) throws IOException {
-    Context context = parts.context();
+    Context context = dependencies.context();
     LayerRow active = Layers.active(context, now.disk());
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, active))) {
       SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer.id())).orElse(null);

@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds a disk's replica on the receiver, and renames replicas after their sources were renamed.
 final class ReplicaLookup {
-  /// As many ids as fit into a line.
+  /// The number of IDs that fit into one protocol line.
   private static final int MAX_CLAIMED = 300;
 
   private final Context context;
-  private final ReplicationState book;
+  private final ReplicationState replication;
   private final Sender sender;
   private final Resolver.Found disk;
   private final SourceId source;
@@ -36,7 +36,7 @@ final class ReplicaLookup {
   /// The replica to update. It may not exist yet.
   record Target(String name, Sender.Listing listing) {}
 
-  /// @param warnings receives what the user must be told
+  /// @param warnings receives messages for the user
   ReplicaLookup(
       Context context,
       Sender sender,
@@ -45,7 +45,7 @@ final class ReplicaLookup {
       SourceGeneration generation,
       List<String> warnings) {
     this.context = context;
-    this.book = new ReplicationState(context);
+    this.replication = new ReplicationState(context);
     this.sender = sender;
     this.disk = disk;
     this.source = SourceId.of(disk.disk());
@@ -59,7 +59,7 @@ final class ReplicaLookup {
   Target find(String name, @Nullable String located) throws IOException {
     // A name that the user chose for the replica does not follow renames.
     boolean followsName = name.equals(disk.disk().name()) && !to.endsWith("/" + name);
-    String previous = followsName ? book.replicaName(disk, to) : null;
+    String previous = followsName ? replication.replicaName(disk, to) : null;
     if (followsName
         && located != null
         && !located.equals(name)
@@ -96,14 +96,14 @@ final class ReplicaLookup {
     return !generation.takeOver() && GenerationRow.isCopy(context, disk.disk());
   }
 
-  /// The ids by which the replica of the disk's original may know its newest snapshots. Empty if
-  /// the disk cannot succeed another one.
+  /// The ids under which the replica of the disk's original may store its newest snapshots. Empty
+  /// if the disk cannot succeed another one.
   private List<UUID> lineage() throws IOException {
     if (isCopy() || context.read(tx -> ReplicaRow.of(tx, disk.disk())).isPresent()) {
       return List.of();
     }
     Map<UUID, UUID> origins = Replica.origins(context, disk);
-    UUID base = book.base(disk, to);
+    UUID base = replication.base(disk, to);
     return context.read(tx -> tx.snapshots(source.disk())).reversed().stream()
         .map(SnapshotRow::id)
         .sorted(Comparator.comparing(id -> !id.equals(base) && !origins.containsKey(id)))
@@ -115,7 +115,7 @@ final class ReplicaLookup {
   Sender.Standing locate(String name) throws IOException {
     boolean recorded =
         GenerationRow.of(context, disk.disk()).isPresent()
-            || book.base(disk, to) != null
+            || replication.base(disk, to) != null
             || Replica.origins(context, disk).isEmpty();
     return sender.locate(name, source, generation, recorded, lineage());
   }
@@ -133,7 +133,7 @@ final class ReplicaLookup {
       }
       if (!sender.supports(WireProtocol.GENERATIONS)
           && !generation.takeOver()
-          && (book.base(disk, to) != null || Replica.origins(context, disk).isEmpty())) {
+          && (replication.base(disk, to) != null || Replica.origins(context, disk).isEmpty())) {
         throw new RefusedException(
             refusal.code(),
             refusal.reason()
@@ -159,7 +159,7 @@ final class ReplicaLookup {
   /// Returns null if the replica to update is the one under the new name.
   private @Nullable Target rename(String previous, String name) throws IOException {
     Sender.Listing old = haveIfOurs(previous);
-    boolean ours = source.disk().equals(old.source()) || old.has(book.base(disk, to));
+    boolean ours = source.disk().equals(old.source()) || old.has(replication.base(disk, to));
     if (!ours || otherSource(old) != null) {
       return null;
     }
@@ -179,7 +179,7 @@ final class ReplicaLookup {
         vacate(name, other);
       }
       sender.rename(previous, name, source);
-      book.renamed(disk, to, name);
+      replication.renamed(disk, to, name);
       warnings.add("renamed the replica '%s' to '%s'".formatted(previous, name));
       return new Target(name, old);
     } catch (RefusedException e) {
@@ -204,7 +204,7 @@ final class ReplicaLookup {
   /// or the disk was deleted.
   private void vacate(String name, UUID other) throws IOException {
     Resolver.Found owner = local(other);
-    if (owner != null && book.exists(owner, to + "/" + name)) {
+    if (owner != null && replication.exists(owner, to + "/" + name)) {
       throw taken(name, owner);
     }
     String free = owner == null ? null : owner.disk().name();
@@ -213,7 +213,7 @@ final class ReplicaLookup {
     }
     sender.rename(name, free, new SourceId(source.pool(), other));
     if (owner != null) {
-      book.renamed(owner, to, free);
+      replication.renamed(owner, to, free);
     }
     warnings.add(
         "renamed the replica '%s' of %s to '%s'"

@@ -74,7 +74,7 @@ record ReplicaPool(
     return require(name, source);
   }
 
-  /// What commits with a received snapshot.
+  /// Returns the attributes that commit together with a received snapshot.
   ///
   /// @param replica null if the snapshot creates it
   /// @param automatic when it was taken, if retention may delete it

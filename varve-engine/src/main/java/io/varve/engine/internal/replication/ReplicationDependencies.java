@@ -13,7 +13,7 @@ import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.tree.Resolver;
 
-/// What the objects of one transfer need from the lower packages.
+/// The lower-level services that a transfer depends on.
 public record ReplicationDependencies(
     Context context,
     Journal journal,

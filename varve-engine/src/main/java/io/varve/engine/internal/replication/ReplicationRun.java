@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 /// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
 /// also if its disks go to several destinations. For one thread.
 final class ReplicationRun implements Copies.Run {
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final Schedules schedules;
   private final Set<String> selected;
@@ -57,12 +57,12 @@ final class ReplicationRun implements Copies.Run {
 
   /// @param selected addresses of all disks that the run replicates
   ReplicationRun(
-      ReplicationDependencies parts,
+      ReplicationDependencies dependencies,
       EngineServices services,
       Schedules schedules,
       List<String> selected,
       Copies.Snapshotting policy) {
-    this.parts = parts;
+    this.dependencies = dependencies;
     this.services = services;
     this.schedules = schedules;
     this.selected = new HashSet<>(selected);
@@ -97,7 +97,7 @@ final class ReplicationRun implements Copies.Run {
     Map<String, Resolver.Found> left = new LinkedHashMap<>();
     for (String disk : disks) {
       try {
-        Resolver.Found found = parts.resolver().disk(DiskAddress.parseDisk(disk));
+        Resolver.Found found = dependencies.resolver().disk(DiskAddress.parseDisk(disk));
         left.put(found.address(), found);
       } catch (VarveException e) {
         listener.failed(disk, e);
@@ -108,7 +108,7 @@ final class ReplicationRun implements Copies.Run {
     while (!left.isEmpty()) {
       Resolver.Found first = left.values().iterator().next();
       try {
-        SourceGroup group = SourceGroup.of(parts.resolver(), first, vms(), selected);
+        SourceGroup group = SourceGroup.of(dependencies.resolver(), first, vms(), selected);
         List<Resolver.Found> members = new ArrayList<>();
         for (Resolver.Found disk : group.disks()) {
           if (left.remove(disk.address()) != null) {
@@ -130,9 +130,9 @@ final class ReplicationRun implements Copies.Run {
 
     List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
     try {
-      new FollowedSources(parts.context(), services, schedules).publish(sent, to, false);
+      new FollowedSources(dependencies.context(), services, schedules).publish(sent, to, false);
     } catch (IOException | VarveException e) {
-      parts
+      dependencies
           .context()
           .warn("other homes do not see that the replicas at " + to + " are followed", e);
     }
@@ -183,7 +183,7 @@ final class ReplicationRun implements Copies.Run {
 
   /// How many other disks a disk is backed by.
   private long cloneDepth(Resolver.Found disk) {
-    return parts.context().read(tx -> Beneath.of(tx, disk.disk())).stream()
+    return dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).stream()
         .map(SnapshotRow::disk)
         .distinct()
         .count();
@@ -204,22 +204,24 @@ final class ReplicationRun implements Copies.Run {
     private final Map<String, DiskTransfer> transfers = new LinkedHashMap<>();
     private final Map<String, VarveException> failures = new LinkedHashMap<>();
     private final String to;
-    private SourceGeneration standing = SourceGeneration.NONE;
+    private SourceGeneration generation = SourceGeneration.NONE;
 
     GroupTransfer(Sender sender, Batch batch, @Nullable String as, String to) {
       this.sender = sender;
       this.group = batch.group;
       this.to = to;
-      this.snapshots = new SourceSnapshots(parts.context(), services, group);
+      this.snapshots = new SourceSnapshots(dependencies.context(), services, group);
       for (Resolver.Found disk : batch.members) {
         String name = as == null ? disk.disk().name() : as;
-        transfers.put(disk.address(), new DiskTransfer(parts, services, sender, disk, name, to));
+        transfers.put(
+            disk.address(), new DiskTransfer(dependencies, services, sender, disk, name, to));
       }
     }
 
     void run(Copies.Listener listener) {
-      together(() -> standing = negotiate(parts.context(), group, transfers.values(), takeOver));
-      each((_, transfer) -> transfer.open(standing));
+      together(() ->
+          generation = negotiate(dependencies.context(), group, transfers.values(), takeOver));
+      each((_, transfer) -> transfer.open(generation));
       each((disk, transfer) -> transfer.send(selection().snapshots().get(disk)));
       if (!failures.isEmpty()) {
         String cause = failures.keySet().iterator().next();
@@ -228,7 +230,8 @@ final class ReplicationRun implements Copies.Run {
       if (sender.supports(WireProtocol.TREES)) {
         // A restore would pass over a snapshot without its state, to one that may be much older.
         together(
-            new StateTransfer(parts.context(), sender, transfers.values(), false)::sendCurrent);
+            new StateTransfer(dependencies.context(), sender, transfers.values(), false)
+                ::sendCurrent);
       }
       VmView vm = group.vm();
       each((_, transfer) -> transfer.finish(vm == null ? "" : vm.name()));
@@ -240,10 +243,10 @@ final class ReplicationRun implements Copies.Run {
         transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, stale(noSnapshot)));
       }
       List<UUID> jobs =
-          failures.isEmpty() || standing.isSuperseded() ? cleanUp(warnings) : List.of();
-      if (standing.isSuperseded()) {
+          failures.isEmpty() || generation.isSuperseded() ? cleanUp(warnings) : List.of();
+      if (generation.isSuperseded()) {
         VarveException refusal =
-            standing.refusal(
+            generation.refusal(
                 group,
                 transfers.values().iterator().next().name(),
                 to,
@@ -262,7 +265,7 @@ final class ReplicationRun implements Copies.Run {
           listener.failed(each.getKey(), failure);
           continue;
         }
-        // What concerns the whole group is reported once.
+        // Warnings and jobs that concern the whole group are reported only once.
         each.getValue().warn(warnings);
         listener.sent(each.getValue().outcome(selection != null && selection.upToDate(), jobs));
         warnings.clear();
@@ -289,7 +292,7 @@ final class ReplicationRun implements Copies.Run {
       }
       StateTransfer states =
           new StateTransfer(
-              parts.context(),
+              dependencies.context(),
               sender,
               transfers.values(),
               transfers.values().stream().anyMatch(DiskTransfer::sendsMemory));
@@ -349,7 +352,7 @@ final class ReplicationRun implements Copies.Run {
 
     private List<UUID> cleanUp(List<String> warnings) {
       try {
-        return Problems.guard(() -> snapshots.deleteUnneeded(standing.isSuperseded()));
+        return Problems.guard(() -> snapshots.deleteUnneeded(generation.isSuperseded()));
       } catch (VarveException e) {
         warnings.add("old replication snapshots stay until the next run: " + e.reason());
         return List.of();
@@ -390,11 +393,11 @@ final class ReplicationRun implements Copies.Run {
     long number = own;
     String successor = null;
     for (DiskTransfer transfer : transfers) {
-      Sender.Standing standing = transfer.locate(asked);
-      if (standing.superseded() && !takeOver) {
-        successor = SuccessionRow.describe(standing.generation(), standing.host());
+      Sender.Standing answer = transfer.locate(asked);
+      if (answer.superseded() && !takeOver) {
+        successor = SuccessionRow.describe(answer.generation(), answer.host());
       }
-      number = Math.max(number, standing.generation() + (standing.superseded() ? 1 : 0));
+      number = Math.max(number, answer.generation() + (answer.superseded() ? 1 : 0));
     }
     if (successor != null) {
       return new SourceGeneration(vm, own, host, false, successor);

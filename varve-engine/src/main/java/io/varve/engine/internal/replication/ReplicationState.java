@@ -158,7 +158,7 @@ public final class ReplicationState {
         .isFrom(RemarkRow.Origin.SCHEDULE, snapshot.name());
   }
 
-  /// The time that retention goes by. For a snapshot that an older version received, `created` is
+  /// The timestamp that retention uses. For a snapshot that an older version received, `created` is
   /// the time of its arrival.
   Instant taken(Resolver.Found disk, SnapshotView snapshot) {
     Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();

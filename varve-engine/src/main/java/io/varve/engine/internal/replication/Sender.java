@@ -30,7 +30,7 @@ final class Sender implements Copies.Connection {
   /// Bounds the memory that a receiver's listing can take.
   private static final int MAX_SNAPSHOTS = 1_000_000;
 
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final DiskSend diskSend;
   private final WireProtocol wire;
@@ -44,14 +44,14 @@ final class Sender implements Copies.Connection {
   }
 
   private Sender(
-      ReplicationDependencies parts,
+      ReplicationDependencies dependencies,
       EngineServices services,
       DiskSend diskSend,
       WireProtocol wire,
       List<String> features,
       @Nullable LocalReceiver local) {
     this.local = local;
-    this.parts = parts;
+    this.dependencies = dependencies;
     this.services = services;
     this.diskSend = diskSend;
     this.wire = wire;
@@ -60,7 +60,7 @@ final class Sender implements Copies.Connection {
 
   /// @param local the receiver, if it runs in this process
   static Sender open(
-      ReplicationDependencies parts,
+      ReplicationDependencies dependencies,
       EngineServices services,
       DiskSend diskSend,
       WireProtocol wire,
@@ -74,7 +74,7 @@ final class Sender implements Copies.Connection {
           "Select the key whose command is 'varve disk receive', with VARVE_SSH or ~/.ssh/config.");
     }
     WireProtocol.requireVersion(hello.expect(WireProtocol.HELLO));
-    return new Sender(parts, services, diskSend, wire, hello.all(), local);
+    return new Sender(dependencies, services, diskSend, wire, hello.all(), local);
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
@@ -83,7 +83,7 @@ final class Sender implements Copies.Connection {
     return e.code() == ProblemCode.NOT_ALLOWED_HERE || e.code() == ProblemCode.DISK_EXISTS;
   }
 
-  /// What an older receiver cannot provide for any transfer, a sentence each.
+  /// The features that an older receiver lacks for all transfers, one sentence each.
   List<String> limitations() {
     List<String> lacking = new ArrayList<>();
     if (!supports(WireProtocol.GENERATIONS)) {
@@ -131,7 +131,7 @@ final class Sender implements Copies.Connection {
 
   /// A snapshot on the receiver.
   ///
-  /// @param id by which the receiver knows it
+  /// @param id its ID on the receiver
   /// @param stateDisks the number of disks in its VM state there; 0 if it has none
   /// @param memory that state includes the guest's memory
   record Entry(UUID id, String name, String description, long stateDisks, boolean memory) {
@@ -140,7 +140,7 @@ final class Sender implements Copies.Connection {
     }
   }
 
-  /// What the receiver has under one name.
+  /// The receiver's listing of one replica.
   ///
   /// @param snapshots by [Entry#id], oldest first
   /// @param source the disk that the receiver recorded as the replica's source, if any
@@ -207,7 +207,7 @@ final class Sender implements Copies.Connection {
   /// @param replica the name of a replica of the disk, of its original or of its successor; or null
   record Standing(boolean superseded, long generation, String host, @Nullable String replica) {}
 
-  /// Asks whether a disk has a successor. An older receiver knows of none.
+  /// Asks whether a disk has a successor. An older receiver never reports one.
   ///
   /// @param recorded false if the disk was restored without a generation
   Standing locate(
@@ -267,7 +267,7 @@ final class Sender implements Copies.Connection {
   ///
   /// @param snapshot its address on the receiver
   /// @param moved false if the replica has local changes and was left as it is
-  /// @param damaged the receiver knows that this snapshot, or its VM state, is damaged
+  /// @param damaged the receiver has recorded that this snapshot, or its VM state, is damaged
   record Head(String snapshot, boolean moved, boolean damaged) {}
 
   /// Moves a replica to one of its snapshots.
@@ -290,7 +290,7 @@ final class Sender implements Copies.Connection {
 
   /// The snapshot that a transfer starts from.
   ///
-  /// @param id by which the receiver knows it
+  /// @param id its ID on the receiver
   /// @param cloned the snapshot on the receiver that the replica is cloned from first, or empty
   record Base(UUID id, DiskAddress address, String cloned) {}
 
@@ -320,11 +320,11 @@ final class Sender implements Copies.Connection {
     Base base = step.base;
     try (LocalChanges changes =
         LocalChanges.open(
-            parts,
+            dependencies,
             base == null ? null : base.address,
             SourceHistory.address(step.next),
             true,
-            parts.context().progress("send"))) {
+            dependencies.context().progress("send"))) {
       if (!supports(WireProtocol.TREES)) {
         changes.verify();
         return new StreamSender(services.diffs(), wire).take(step);

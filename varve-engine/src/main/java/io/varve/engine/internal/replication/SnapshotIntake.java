@@ -39,10 +39,11 @@ import org.jspecify.annotations.Nullable;
 /// Stores [SnapshotChanges] as a new snapshot in a virtual pool. Creates the disk if necessary, but
 /// does not move an existing one.
 final class SnapshotIntake {
-  /// How far a peer's clock may be ahead. Clones inherit a later time, so it is replaced by now.
+  /// The maximum time by which a peer's clock may be ahead. A later timestamp is replaced with the
+  /// current time, because clones would inherit it.
   private static final Duration CLOCK_SKEW = Duration.ofDays(1);
 
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final Context context;
   private final PoolSite site;
   private final Progress progress;
@@ -58,10 +59,10 @@ final class SnapshotIntake {
       Instant created,
       PendingRemark remark) {}
 
-  SnapshotIntake(ReplicationDependencies parts, PoolSite site, Progress progress) {
+  SnapshotIntake(ReplicationDependencies dependencies, PoolSite site, Progress progress) {
     this.progress = progress;
-    this.parts = parts;
-    this.context = parts.context();
+    this.dependencies = dependencies;
+    this.context = dependencies.context();
     this.site = site;
   }
 
@@ -74,7 +75,7 @@ final class SnapshotIntake {
           "Create a pool on virtual storage for them: varve pool create backup DIR.");
     }
     site.requirePresent();
-    parts.journal().recoverUnborn(site);
+    dependencies.journal().recoverUnborn(site);
     new PartialStreams(context, site).sweep();
   }
 
@@ -103,7 +104,7 @@ final class SnapshotIntake {
     DiskAddress address =
         new DiskAddress(site.row().name(), Names.check("disk", incoming.disk), null);
     SnapshotRow parent = incoming.parent;
-    DiskRow disk = parent == null ? null : parts.resolver().disk(address).disk();
+    DiskRow disk = parent == null ? null : dependencies.resolver().disk(address).disk();
     try (PoolLocks.Held lock = lock(context, site, incoming.origin);
         Sources.Opened base = parent == null ? null : open(parent)) {
       SnapshotChanges.Summary summary = changes.summary();
@@ -155,7 +156,7 @@ final class SnapshotIntake {
               changes,
               checksums,
               progress);
-      parts.receive().receiveFilled(plan, filled, tx -> requireFree(tx, plan));
+      dependencies.receive().receiveFilled(plan, filled, tx -> requireFree(tx, plan));
       checksums.store(ids.layer(), ids.snapshot(), incoming.origin);
       partial.forget();
     }
@@ -165,11 +166,11 @@ final class SnapshotIntake {
   /// An open snapshot keeps merges away from the layers that the new one is backed by.
   private Sources.Opened open(SnapshotRow snapshot) {
     DiskAddress address = Replica.addressOf(context, site, snapshot);
-    return parts
+    return dependencies
         .operations()
         .opening(
             address,
-            found -> parts.sources().open(found, address, false, UnaryOperator.identity()));
+            found -> dependencies.sources().open(found, address, false, UnaryOperator.identity()));
   }
 
   private DiskRow newDisk(String name, long size, PartialLayer.Checkpoint ids) {

@@ -10,8 +10,8 @@ import io.varve.image.words.ShellWord;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The standing of a [SourceGroup] at one destination. If one of its disks has a successor, none of
-/// its replicas moves.
+/// The generation and succession state of a [SourceGroup] at one destination. If one of its disks
+/// has a successor, none of its replicas moves.
 ///
 /// @param vm the id of its VM; null for none
 /// @param host the name of this host

@@ -49,7 +49,7 @@ final class SourceSnapshots {
 
   private final Context context;
   private final EngineServices services;
-  private final ReplicationState book;
+  private final ReplicationState replication;
   private final SourceGroup group;
 
   /// @param snapshots by the address of their disk; a disk without snapshots is missing
@@ -64,7 +64,7 @@ final class SourceSnapshots {
   SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
     this.context = context;
     this.services = services;
-    this.book = new ReplicationState(context);
+    this.replication = new ReplicationState(context);
     this.group = group;
   }
 
@@ -124,7 +124,7 @@ final class SourceSnapshots {
     for (Resolver.Found disk : group.disks()) {
       SnapshotView view = snapshots.get(disk.address());
       if (view == null
-          || !book.isScheduled(disk, view)
+          || !replication.isScheduled(disk, view)
           || view.created().isAfter(now)
           || view.created().isBefore(now.minus(RECENT))) {
         return false;
@@ -255,9 +255,10 @@ final class SourceSnapshots {
     Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
     Set<String> needed = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
-      List<SnapshotView> views = book.temporary(disk, services.snapshots().list(address(disk)));
+      List<SnapshotView> views =
+          replication.temporary(disk, services.snapshots().list(address(disk)));
       Set<UUID> bases =
-          book.all(disk.site()).stream()
+          replication.all(disk.site()).stream()
               .map(ReplicationRow::base)
               .filter(Objects::nonNull)
               .collect(Collectors.toSet());

@@ -40,7 +40,7 @@ final class StateTransfer {
     this.memory = memory;
   }
 
-  /// What was left out.
+  /// Messages about the items that were not sent.
   List<String> warnings() {
     return List.copyOf(warnings);
   }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// as a diff stream. The stream is stored first, because they resume by the digest of its bytes.
 final class StreamReceiver implements AutoCloseable {
   private final ReplicaPool pool;
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final PartialStreams inbox;
   private final WireProtocol wire;
 
@@ -38,8 +38,8 @@ final class StreamReceiver implements AutoCloseable {
 
   StreamReceiver(ReplicaPool pool, WireProtocol wire) {
     this.pool = pool;
-    this.parts = pool.parts();
-    this.inbox = new PartialStreams(parts.context(), pool.site());
+    this.dependencies = pool.parts();
+    this.inbox = new PartialStreams(dependencies.context(), pool.site());
     this.wire = wire;
   }
 
@@ -48,7 +48,7 @@ final class StreamReceiver implements AutoCloseable {
     UUID snapshot = line.id(1);
     UUID base = line.idOrNull(2);
     close();
-    lock = SnapshotIntake.lock(parts.context(), pool.site(), snapshot);
+    lock = SnapshotIntake.lock(dependencies.context(), pool.site(), snapshot);
     locked = snapshot;
     long length = inbox.length(snapshot, base);
     wire.line("part", length, length == 0 ? WireProtocol.NONE : inbox.digest(snapshot, base));
@@ -99,13 +99,16 @@ final class StreamReceiver implements AutoCloseable {
         ApplySpec.USUAL.withStay(true).withSnapshot(Replica.freeName(replica, line.raw(7)));
     ApplyOutcome outcome;
     try (InputStream in = read(snapshot, base)) {
-      Instant created = SnapshotIntake.plausible(parts.context(), time);
-      outcome = new ApplyStream(parts.streams(), pool.address(name), spec, remark, created).run(in);
+      Instant created = SnapshotIntake.plausible(dependencies.context(), time);
+      outcome =
+          new ApplyStream(dependencies.streams(), pool.address(name), spec, remark, created)
+              .run(in);
     }
     if (!outcome.already()) {
       // These senders have no `head` request.
       Replica now = pool.require(name, null);
-      new ChainChecksums(parts.context(), pool.site()).complete(now.snapshot(snapshot).layer());
+      new ChainChecksums(dependencies.context(), pool.site())
+          .complete(now.snapshot(snapshot).layer());
       pool.moveHead(now, now.snapshot(snapshot), null);
     }
     return outcome.snapshot();

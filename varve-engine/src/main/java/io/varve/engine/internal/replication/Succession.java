@@ -55,7 +55,7 @@ final class Succession {
   }
 
   /// `locate NAME SOURCE GENERATION VM_ID ID...`. Either side may have renamed its disk or added
-  /// one, so it looks at all replicas of the disk and of its VM.
+  /// one, so this searches all replicas of the disk and of its VM.
   void locate(Words line) throws IOException {
     SourceId source = line.parse(2, SourceId::parse);
     boolean unknown = line.raw(3).equals(WireProtocol.NONE);

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// It keeps no state of its own: each copied snapshot records its origin in its header.
 public final class TreeFetch {
-  private final ReplicationDependencies parts;
+  private final ReplicationDependencies dependencies;
   private final Context context;
   private final EngineServices services;
   private final ReplicaReader source;
@@ -59,13 +59,16 @@ public final class TreeFetch {
   private List<Target> targets = List.of();
 
   public TreeFetch(
-      ReplicationDependencies parts, EngineServices services, ReplicaReader source, PoolSite site) {
-    this.parts = parts;
-    this.context = parts.context();
+      ReplicationDependencies dependencies,
+      EngineServices services,
+      ReplicaReader source,
+      PoolSite site) {
+    this.dependencies = dependencies;
+    this.context = dependencies.context();
     this.services = services;
     this.source = source;
     this.site = site;
-    this.intake = new SnapshotIntake(parts, site, context.progress("receive"));
+    this.intake = new SnapshotIntake(dependencies, site, context.progress("receive"));
   }
 
   /// Orders snapshots so that each follows its parent. A cycle from a peer is cut anywhere.
@@ -86,8 +89,8 @@ public final class TreeFetch {
   /// True if a disk exists and a fetch into these names can have created it. Another disk may have
   /// taken a name that an interrupted fetch had not reached.
   public static boolean isFetched(
-      ReplicationDependencies parts, DiskAddress disk, List<String> names) {
-    Replica found = Replica.find(parts, disk);
+      ReplicationDependencies dependencies, DiskAddress disk, List<String> names) {
+    Replica found = Replica.find(dependencies, disk);
     return found != null
         && found.row() == null
         && found.received().values().stream()
@@ -201,7 +204,7 @@ public final class TreeFetch {
           "disk '" + target.from.name() + "' has no snapshot to copy",
           "Take a snapshot of it first.");
     }
-    Replica existing = Replica.find(parts, target.to);
+    Replica existing = Replica.find(dependencies, target.to);
     if (existing == null) {
       return;
     }
@@ -229,7 +232,7 @@ public final class TreeFetch {
   /// Copies a snapshot as its difference from the nearest ancestor that has a copy.
   public void copy(ReplicaSnapshot next) throws IOException {
     Target target = targetOf(next);
-    Replica disk = Replica.find(parts, target.to);
+    Replica disk = Replica.find(dependencies, target.to);
     // Without such an ancestor, any other snapshot of the disk has much of its data.
     UUID base =
         Stream.concat(
@@ -245,7 +248,7 @@ public final class TreeFetch {
   /// Reads all of a copy, including the data that it shares with a [reused][#reuse] snapshot, and
   /// fails if that does not match its checksums.
   public void verify(DiskAddress copy) {
-    try (LocalContent content = new LocalContent(parts, copy)) {
+    try (LocalContent content = new LocalContent(dependencies, copy)) {
       content.verify();
     }
   }
@@ -276,7 +279,7 @@ public final class TreeFetch {
             "restored with zeros in place of damaged blocks",
             next.automatic(),
             next.formerNames()),
-        Replica.find(parts, targetOf(next).to),
+        Replica.find(dependencies, targetOf(next).to),
         null,
         whole);
     salvaged.add(next.id());
@@ -306,14 +309,14 @@ public final class TreeFetch {
         new SnapshotIntake.Incoming(
             target.to.disk(), parent, next.origin(), name, next.created(), remark),
         changes);
-    UUID id = parts.resolver().disk(target.to).disk().id();
+    UUID id = dependencies.resolver().disk(target.to).disk().id();
     copies.put(next.id(), context.read(tx -> tx.snapshot(id, name)).orElseThrow());
   }
 
   private Replica cloneOf(UUID snapshot, Target target) {
     SnapshotRow row = Objects.requireNonNull(copies.get(snapshot));
     services.clones().fast(Replica.addressOf(context, site, row), target.to.disk());
-    return Replica.require(parts, target.to);
+    return Replica.require(dependencies, target.to);
   }
 
   /// Copies a VM state for those of its snapshots that have a copy.
@@ -342,7 +345,7 @@ public final class TreeFetch {
     if (current == null || head == null) {
       return;
     }
-    Replica disk = Replica.find(parts, target.to);
+    Replica disk = Replica.find(dependencies, target.to);
     if (disk == null) {
       cloneOf(current, target);
     } else if (!disk.moveTo(head)) {

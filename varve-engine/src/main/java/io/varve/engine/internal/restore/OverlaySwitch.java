@@ -23,7 +23,7 @@ import java.util.stream.IntStream;
 /// @param devices in the order of the overlays
 record OverlaySwitch(
     Context context, RestoreOverlays overlays, List<String> devices, Runner runner, Host host) {
-  /// What the switch needs from its restore.
+  /// The callbacks from the switch to its restore.
   interface Host {
     /// Gives a disk an empty active layer on its snapshot, and returns that.
     Path reset(int disk) throws IOException;

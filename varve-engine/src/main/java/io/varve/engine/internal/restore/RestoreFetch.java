@@ -59,7 +59,7 @@ final class RestoreFetch {
                 .collect(Collectors.toMap(Restores.Disk::replica, Restores.Disk::name)));
   }
 
-  /// Refuses a selected state that the replica knows to be damaged. Reads no guest data.
+  /// Refuses a selected state that the replica has recorded as damaged. Reads no guest data.
   static void requireUndamaged(ReplicaReader source, RestorePoint point) {
     for (Restores.Disk disk : point.disks()) {
       try {

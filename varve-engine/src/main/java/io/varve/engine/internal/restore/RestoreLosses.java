@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 
-/// What damage of the replica has cost one restore.
+/// Collects the losses that a damaged replica causes in one restore.
 final class RestoreLosses {
   private final ProgressListener listener;
   private final Set<String> lost = new LinkedHashSet<>();

@@ -57,8 +57,8 @@ import org.jspecify.annotations.Nullable;
 
 /// One attempt to restore a VM, under the restore's lock.
 ///
-/// Every step looks at what exists, so an interrupted restore is simply run again. The files that
-/// the domain names show how far it got:
+/// Every step checks the current state, so an interrupted restore is simply run again. The files
+/// that the domain names show how far it got:
 ///
 /// | Domain | Left to do |
 /// |---|---|
@@ -204,7 +204,8 @@ final class VmRestore implements OverlaySwitch.Host {
         losses.damaged());
   }
 
-  /// A dry run and a live restore look for known damage in advance. A copy meets it anyway.
+  /// A dry run and a live restore check for known damage in advance. A copy would encounter it
+  /// anyway.
   void requireUndamaged() {
     if (!resumed && !spec.allowDamage()) {
       RestoreFetch.requireUndamaged(reader, point);
@@ -244,7 +245,7 @@ final class VmRestore implements OverlaySwitch.Host {
     }
   }
 
-  /// @return the plan with what damage has cost
+  /// @return the plan, including the losses caused by damage
   Restores.Plan run(Restores.Plan plan, boolean mayStart) throws IOException {
     store(row);
     context.step("restore", "begin");

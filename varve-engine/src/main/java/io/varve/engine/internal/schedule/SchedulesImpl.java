@@ -164,7 +164,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
         if (schedule.subject().equals(subject)) {
           disks.add(disk.disk().id());
         } else if (untraceable && unit.is(ScheduleSubject.Kind.POOL) && !schedule.keep().isNone()) {
-          // What the pool's rule would delete has been kept for this VM.
+          // The pool's retention rule would delete these snapshots; they were kept for this VM.
           retention
               .expendable(
                   retention.managed(unit, disk),

@@ -73,7 +73,8 @@ final class SnapshotPruner {
           .forEach(each -> kept.add(each.name()));
       ClockJumps clock = Objects.requireNonNull(clocks.get(disk.site().row().id()));
       for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
-        // What the rules kept before the jump stays until the new time is trusted.
+        // Keep the snapshots that the rules retained before the jump, until the new time is
+        // trusted.
         Set<UUID> before = retention.expendable(all, rules, every, jump.from());
         for (RetentionCandidate each : all) {
           if (!each.taken().isAfter(jump.from())

@@ -211,8 +211,8 @@ final class UpkeepRun {
     return false;
   }
 
-  /// Stands in for the last run where none is recorded, so that a first run with a wrong clock is
-  /// noticed too.
+  /// A substitute for the time of the last run if none is recorded, so that a wrong clock is also
+  /// detected on the first run.
   private static @Nullable Instant lastKnownTime(CatalogTx tx, UUID pool, Instant now) {
     Stream<Instant> seen =
         ScheduleRunRow.ROWS.in(tx, pool).list().stream()
@@ -244,8 +244,9 @@ final class UpkeepRun {
     return open;
   }
 
-  /// Leaves the VMs that this home cannot reach to the home that registered them, for as long as
-  /// that one keeps up. After that, this run tries and reports what it needs.
+  /// Leaves the VMs that this home cannot reach to the home that registered them, as long as that
+  /// home takes their snapshots on time. Otherwise this run attempts the snapshot, and reports what
+  /// it needs.
   private List<ScheduleTarget> ofThisHome(List<ScheduleTarget> units, ScheduleAssignments all)
       throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());

@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What the server found in the redo logs of a disk when it opened it.
+/// The result of processing a disk's redo logs when the server opened it.
 record DiskRecovery(Recovery outcome, List<String> notes) {
   static DiskRecovery of(Resolver.Found found, Chain chain) throws IOException {
     if (!chain.writable()) {

@@ -24,7 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What it takes to switch a whole VM between files and served disks.
+/// Switches all disks of a VM between direct file access and the server.
 record VmServing(Context context, VmConnector connector) {
   /// See [DiskHost#nextStart].
   DiskHost.NextStart nextStart(String vm) throws IOException {

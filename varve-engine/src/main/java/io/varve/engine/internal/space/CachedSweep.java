@@ -57,7 +57,8 @@ final class CachedSweep {
     return sum;
   }
 
-  /// What the active layers among these nodes map. Halving keeps a thousand clones cheap.
+  /// The ranges that the active layers among these nodes map. Divide and conquer keeps this cheap
+  /// for a thousand clones.
   private RangeSet written(int from, int to) throws IOException {
     if (to - from > 1) {
       int middle = (from + to) >>> 1;

@@ -90,7 +90,7 @@ public final class RangeSet {
     return combine(other, false);
   }
 
-  /// What is in this set and not in the other.
+  /// Returns the set difference: the ranges in this set that are not in `other`.
   public RangeSet without(RangeSet other) {
     return combine(other, true);
   }

@@ -110,21 +110,21 @@ public final class SpaceTree {
 
   private Integer open(LayerRow layer) {
     Optional<LayerSpaces.LayerSpace> known = ahead.remove(layer.id());
-    LayerSpaces.LayerSpace said = (known != null ? known : read(layer)).orElse(null);
-    if (said == null) {
+    LayerSpaces.LayerSpace usage = (known != null ? known : read(layer)).orElse(null);
+    if (usage == null) {
       unread++;
     }
-    if (said == null || (layer.parent() != null && unknown.contains(layer.parent()))) {
+    if (usage == null || (layer.parent() != null && unknown.contains(layer.parent()))) {
       unknown.add(layer.id());
     }
     String disk = diskOf(layer);
-    if (said != null) {
-      for (LayerSpaces.Inside inside : said.inside()) {
-        nodes.add(new Node(disk + "@" + inside.name(), layer, inside, said));
+    if (usage != null) {
+      for (LayerSpaces.Inside inside : usage.inside()) {
+        nodes.add(new Node(disk + "@" + inside.name(), layer, inside, usage));
         ends.add(nodes.size());
       }
     }
-    nodes.add(new Node(addressOf(layer), layer, null, said));
+    nodes.add(new Node(addressOf(layer), layer, null, usage));
     ends.add(nodes.size());
     return nodes.size() - 1;
   }

@@ -47,7 +47,7 @@ import java.util.UUID;
 /// Each layer's writes are copied to the home and written again; then `.about` is cut to its first
 /// line. Every step can be repeated.
 ///
-/// These files cannot prove that nobody has changed a layer since the crash. Its index shows some
+/// These files cannot prove that a layer is unchanged since the crash. Its index shows some
 /// changes, and only its modification time shows the others. Either sign refuses the migration.
 /// Neither ever discards a write: that is the user's decision.
 final class LegacyDisk {

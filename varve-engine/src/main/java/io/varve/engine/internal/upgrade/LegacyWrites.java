@@ -11,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /// The migration step that replays what a killed server of the previous release had acknowledged.
-/// Only that server's home knows where it kept its files.
+/// Only that server's home records the location of its files.
 public final class LegacyWrites implements MigrationStep {
   private static final String SCHEME = "serve:";
 

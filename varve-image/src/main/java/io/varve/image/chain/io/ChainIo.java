@@ -6,7 +6,7 @@ import io.varve.image.storage.io.PendingWrite;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// What a block device and read-ahead need of a chain. Thread-safe.
+/// The chain operations that a block device and read-ahead use. Thread-safe.
 public interface ChainIo {
   long size();
 

@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// Holds what was read ahead for one disk with direct I/O. All disks of the process share one
-/// bounded set of buffers. Thread-safe.
+/// Caches read-ahead data for one disk with direct I/O. All disks of the process share one bounded
+/// set of buffers. Thread-safe.
 ///
 /// A chunk is registered before it is read, and a write invalidates its chunks before it returns.
 /// So no chunk has data that is older than a completed write.
@@ -22,7 +22,7 @@ final class ChunkCache {
   private static final long MAX_BUFFERS =
       Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 8) / CHUNK;
 
-  /// After this time, a chunk that nobody has read to its end may lose its buffer.
+  /// After this time, a chunk that has not been read to its end may lose its buffer.
   private static final long ABANDONED_NANOS = 2_000_000_000L;
 
   /// The owner of each buffer. Guarded by itself, which is locked before a chunk.

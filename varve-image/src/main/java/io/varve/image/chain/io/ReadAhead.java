@@ -36,7 +36,7 @@ public final class ReadAhead {
     return cache.read(offset, target, wait);
   }
 
-  /// Notes a read, and reads ahead in the background if it continues a sequence.
+  /// Records a read, and reads ahead in the background if it continues a sequence.
   ///
   /// @param cached the read needed no waiting
   public void observe(long offset, long length, boolean cached) {

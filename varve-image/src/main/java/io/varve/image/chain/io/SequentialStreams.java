@@ -34,7 +34,7 @@ final class SequentialStreams {
     }
   }
 
-  /// Notes a read, which may be reported more than once. Returns null if nothing is to be read.
+  /// Records a read, which may be reported more than once. Returns null if no read-ahead is needed.
   @Nullable Window observe(long offset, long length, boolean cached) {
     return cached && continued(offset) == null ? null : update(offset, length);
   }

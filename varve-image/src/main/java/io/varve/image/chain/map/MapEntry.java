@@ -21,7 +21,7 @@ public final class MapEntry {
   /// The layer marks the range as zero, or ends before it.
   public static final int ZERO = 2;
 
-  /// As ZERO; a host cluster stays reserved for it.
+  /// Like ZERO, but a host cluster stays allocated for it.
   public static final int ZERO_ALLOCATED = 3;
 
   /// Compressed data, which must be read through the layer.

@@ -205,7 +205,7 @@ public final class MapPage {
     return pair;
   }
 
-  /// Where the run at `pair` ends in its unit.
+  /// The end offset, within its unit, of the run at `pair`.
   public long runEnd(long entry, int pair, long unitBytes) {
     int at = MapEntry.runs(entry);
     int last = at + 1 + 2 * ((int) runs[at] - 1);

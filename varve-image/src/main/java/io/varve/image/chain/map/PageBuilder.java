@@ -100,7 +100,7 @@ public final class PageBuilder {
     lay(layer, slot, start, end);
   }
 
-  /// As [#lay(Layer, int)], of a range of the page.
+  /// Like [#lay(Layer, int)], for a range of the page.
   public void lay(Layer layer, int slot, long from, long to) throws ClosedChannelException {
     long size = layer.size();
     long held = Math.min(to, size);
@@ -249,7 +249,7 @@ public final class PageBuilder {
     return build(0);
   }
 
-  /// As [#build()], for a state of the chain ([MapPage#epoch()]).
+  /// Like [#build()], for a state of the chain ([MapPage#epoch()]).
   public MapPage build(int epoch) {
     long[] entries = new long[MapPage.UNITS];
     LongList lists = new LongList();

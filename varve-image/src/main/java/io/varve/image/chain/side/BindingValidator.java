@@ -60,7 +60,7 @@ final class BindingValidator {
     long device = devices.get(0);
     for (int piece = 0; piece < devices.length(); piece++) {
       long found = devices.get(piece);
-      found = found == 0 ? look(piece, folder, status) : found;
+      found = found == 0 ? checkBatch(piece, folder, status) : found;
       if (found == WRONG || (device != found && device != 0)) {
         return WRONG;
       }
@@ -82,7 +82,7 @@ final class BindingValidator {
     for (int piece = next.getAndIncrement();
         piece < devices.length();
         piece = next.getAndIncrement()) {
-      long found = look(piece, folder, status);
+      long found = checkBatch(piece, folder, status);
       devices.set(piece, found);
       if (found == WRONG) {
         next.set(devices.length());
@@ -90,7 +90,7 @@ final class BindingValidator {
     }
   }
 
-  private long look(int piece, Folder folder, FileLook status) throws IOException {
+  private long checkBatch(int piece, Folder folder, FileLook status) throws IOException {
     byte[] name = LayerFolder.name(layers.getFirst().layer()).getBytes(StandardCharsets.US_ASCII);
     int end = Math.min(layers.size(), (piece + 1) * PIECE);
     long device = WRONG;

@@ -143,7 +143,7 @@ public final class FamilyMap implements FrozenSource {
     try {
       stores.delete(recordsName());
     } catch (IOException _) {
-      // Another user's pool: it stays as it is.
+      // The pool belongs to another user, so leave it unchanged.
     }
   }
 

@@ -31,7 +31,7 @@ record FileBinding(long inode, long length, long modified, long changed, int hea
         && stat.changed() == changed;
   }
 
-  /// As [#fits(FileStat)].
+  /// Like [#fits(FileStat)].
   boolean fits(FileLook status) {
     return status.inode() == inode
         && status.changed() == changed

@@ -5,12 +5,12 @@ import io.varve.image.storage.Storage;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// Where the files of a chain index are stored, and how they are changed.
+/// Locates and modifies the files of a chain index.
 public interface SideStores {
   /// The file of that name, or null if there is none.
   @Nullable Storage open(String name, boolean write) throws IOException;
 
-  /// A new, empty file in place of whatever has the name.
+  /// Creates an empty file, replacing any file of that name.
   Storage create(String name) throws IOException;
 
   void rename(String from, String to) throws IOException;

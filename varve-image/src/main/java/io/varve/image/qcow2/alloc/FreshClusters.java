@@ -122,7 +122,7 @@ public final class FreshClusters {
   }
 
   /// A crash may leave refcounts beyond the new end of the file, which is harmless because nothing
-  /// refers to those clusters. So is a failure to truncate.
+  /// refers to those clusters. A failure to truncate is harmless for the same reason.
   private void cutOff(long first) {
     try {
       if (storage.size() == geometry.hostOffset(end)) {

@@ -91,14 +91,16 @@ public final class Refcounts {
       return (int) (end - first);
     }
 
-    /// The first cluster from `from` on that has this count; the end of the run if none has.
+    /// The first cluster at or after `from` with this refcount, or the end of the run if there is
+    /// none.
     long next(long from, long value) {
       int left = (int) (end - from);
       int found = RefcountWidth.find(block.bytes(), indexIn(from), left, order, value);
       return found < 0 ? end : from + found - indexIn(from);
     }
 
-    /// The first cluster from `from` on that has another count; the end of the run if none has.
+    /// The first cluster at or after `from` with another refcount, or the end of the run if there
+    /// is none.
     long nextOther(long from, long value) {
       int left = (int) (end - from);
       int found = RefcountWidth.findOther(block.bytes(), indexIn(from), left, order, value);
@@ -111,7 +113,7 @@ public final class Refcounts {
     }
   }
 
-  /// The count, as an unsigned number; 0 where it is not covered.
+  /// The refcount, as an unsigned number; 0 if no block covers the cluster.
   public long get(long cluster) throws IOException {
     return new Cursor().get(cluster);
   }
@@ -141,13 +143,14 @@ public final class Refcounts {
     }
   }
 
-  /// How many clusters from `first` on, which is covered, have the count 0: at most `most`, and no
-  /// more than one cached piece of a refcount block holds.
+  /// The number of consecutive free clusters starting at `first`, which must be covered. Limited to
+  /// `most`, and to one cached piece of a refcount block.
   long freeFrom(long first, long most) throws IOException {
     return new Run(first, most).nextOther(first, 0) - first;
   }
 
-  /// How many clusters in a row from `first` on have this count, at most `most`; covered or not.
+  /// The number of consecutive clusters with this refcount, starting at `first` and limited to
+  /// `most`. They need not be covered.
   long withCount(long first, long most, long value) throws IOException {
     Cursor counts = new Cursor();
     long found = 0;
@@ -233,12 +236,13 @@ public final class Refcounts {
 
     private Cursor() {}
 
-    /// The count, as [Refcounts#get] gives it.
+    /// The refcount, as returned by [Refcounts#get].
     public long get(long cluster) throws IOException {
       return find(cluster) ? RefcountWidth.get(bytes, indexIn(cluster), order) : 0;
     }
 
-    /// How many of `count` clusters from `first` on, one or more, are known to have the same count.
+    /// The length, from 1 to `count`, of a run of equal refcounts that starts at `first`. It need
+    /// not be maximal.
     public int alike(long first, long count) throws IOException {
       if (!find(first)) {
         return (int) Math.min(count, endOfBlock(first) - first);

@@ -67,10 +67,10 @@ public final class BitmapStore {
     this.headerChange = headerChange;
   }
 
-  /// Loads what the image has.
+  /// Loads the image's bitmaps.
   ///
-  /// @param area its header, of which the autoclear bit says whether the bitmaps are current
-  /// @param diskSize as the layer has it
+  /// @param area its header, whose autoclear bit shows whether the bitmaps are current
+  /// @param diskSize the layer's virtual size
   /// @param parts null for an image that is open read-only
   /// @throws Qcow2FormatException CORRUPT if the bitmaps break the format's rules
   public static BitmapStore load(

@@ -19,7 +19,7 @@ final class KeptBitmap {
   /// The stored entry; null for one that was never stored.
   @Nullable BitmapDirectoryEntry entry;
 
-  /// Where the entry begins in the directory on disk.
+  /// The offset of the entry in the on-disk directory.
   int entryAt;
 
   /// The stored entry has the *in use* flag.

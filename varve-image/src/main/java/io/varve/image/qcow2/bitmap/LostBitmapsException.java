@@ -4,7 +4,7 @@ package io.varve.image.qcow2.bitmap;
 import java.io.IOException;
 
 /// The bitmaps of an image could not be written when it was closed. On disk they are marked as in
-/// use, so that nobody relies on them.
+/// use, so that no program relies on them.
 public final class LostBitmapsException extends IOException {
   private static final long serialVersionUID = 1L;
 
@@ -15,7 +15,7 @@ public final class LostBitmapsException extends IOException {
     this.step = step;
   }
 
-  /// What failed, in QEMU's words.
+  /// The failed step, in QEMU's wording.
   public String step() {
     return step;
   }

@@ -28,7 +28,7 @@ public final class CheckOptions {
     return new CheckOptions();
   }
 
-  /// What to repair, null for nothing.
+  /// The repair mode, or null for a read-only check.
   public @Nullable RepairMode repair() {
     return repair;
   }

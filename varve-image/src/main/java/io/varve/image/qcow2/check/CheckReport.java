@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The outcome of a check. The counts have the meaning that `qemu-img check` gives them.
 ///
-/// @param corruptions found and still there
+/// @param corruptions found and not repaired
 /// @param leaks clusters whose refcount exceeds their references
 /// @param corruptionsFixed by the repair that this report ends; 0 after a check
 /// @param leaksFixed likewise
@@ -71,7 +71,7 @@ public record CheckReport(
     return leaks > 0 ? Verdict.LEAKS : Verdict.CLEAN;
   }
 
-  /// No data is lost or in danger; leaks may be there.
+  /// True if no data is lost or at risk. There may be leaks.
   public boolean sound() {
     return corruptions == 0 && checkErrors == 0 && failure == null;
   }

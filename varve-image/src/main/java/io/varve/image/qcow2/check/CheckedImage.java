@@ -135,7 +135,7 @@ final class CheckedImage {
     return fileLength;
   }
 
-  /// Host clusters of the file, the last one perhaps in part.
+  /// The number of host clusters in the file, rounded up.
   long clusters() {
     return (fileLength >>> header().clusterBits()) + (fileLength % clusterSize() == 0 ? 0 : 1);
   }

@@ -41,7 +41,8 @@ final class ClusterCounts {
     }
   }
 
-  /// As [#addRun], as long as no count becomes more than `max`; returns how many were added to.
+  /// Like [#addRun], but stops before a count would exceed `max`. Returns the number of counts
+  /// changed.
   long addRunBelow(long first, long clusters, int count, int max) {
     long end = first + clusters;
     for (long from = first; from < end; ) {
@@ -80,7 +81,7 @@ final class ClusterCounts {
     return page < pages.length ? pages[(int) page][(int) cluster & (PAGE - 1)] : 0;
   }
 
-  /// The first cluster from `from` on, and below `limit`, whose count is not zero; else `limit`.
+  /// The first cluster in `[from, limit)` with a non-zero count, or `limit` if there is none.
   long nextNonZero(long from, long limit) {
     long cluster = from;
     while (cluster < limit) {

@@ -170,7 +170,7 @@ final class L2Walk {
   }
 
   private void standard(int at, long entry, long bitmap) throws IOException {
-    // Bit 0, which extended L2 reserves, is not looked at there, as in QEMU.
+    // Bit 0, which extended L2 reserves, is not checked there, as in QEMU.
     if (L2Entry.reservedBitsSet(entry, false)) {
       tally.corruption("ERROR found l2 entry with reserved bits set: " + Hex.bare(entry));
     }

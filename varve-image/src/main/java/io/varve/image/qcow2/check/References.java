@@ -178,7 +178,7 @@ final class References {
     return counts.run(from, limit, count);
   }
 
-  /// The first cluster from `from` on that something refers to, else `limit`.
+  /// The first referenced cluster at or after `from`, or `limit` if there is none.
   long next(long from, long limit) {
     return counts.nextNonZero(from, limit);
   }

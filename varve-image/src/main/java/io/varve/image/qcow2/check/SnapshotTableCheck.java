@@ -54,7 +54,7 @@ final class SnapshotTableCheck {
       table = loaded;
       return loaded;
     } catch (Qcow2FormatException e) {
-      // What the snapshots refer to is not known: all of it would look like leaks.
+      // The snapshots' references are unknown, so all their clusters would appear to be leaked.
       tally.incomplete();
       tally.namedError("ERROR failed to read the snapshot table: " + e.what());
       return null;
@@ -98,8 +98,8 @@ final class SnapshotTableCheck {
     }
   }
 
-  /// Rewrites a damaged table if errors are to be repaired, and counts its errors as fixed or
-  /// remaining. The refcounts must be correct.
+  /// Rewrites a damaged table if the options request error repair, and counts its errors as fixed
+  /// or remaining. The refcounts must be correct.
   void repairTable() throws IOException {
     // A careful repair allocates nothing if clusters may have undiscovered references.
     boolean mayAllocate = !options.careful() || !tally.isIncomplete();

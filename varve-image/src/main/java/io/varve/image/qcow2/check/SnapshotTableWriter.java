@@ -31,8 +31,8 @@ import java.util.EnumSet;
 /// the new table | its counts | header names it | counts of the old one -1
 /// ```
 ///
-/// (`|` is a barrier.) The image must have sound refcounts, and nobody else may change it. A crash
-/// leaves the old table or the new one, and leaks at worst.
+/// (`|` is a barrier.) The image must have sound refcounts, and no other writer. A crash leaves the
+/// old table or the new one, and leaks at worst.
 final class SnapshotTableWriter {
   private static final int CACHE_BYTES = 1 << 20;
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// Counts the findings and repairs of a pass, forwards them to a listener, and keeps the first
 /// ones.
 final class Tally {
-  /// Enough to see what is wrong; a hostile image has millions.
+  /// Enough for a diagnosis. A malicious image could produce millions.
   static final int MAX_FINDINGS = 1000;
 
   private final Consumer<Finding> listener;
@@ -99,7 +99,7 @@ final class Tally {
     leaksFixed += leaksLess;
   }
 
-  /// A part of the tree could not be followed: what it refers to is not known.
+  /// Records that part of the tree could not be traversed, so its references are unknown.
   void incomplete() {
     incomplete = true;
   }

@@ -28,7 +28,7 @@ final class TreeWalk {
   /// Bytes of an L1 table that are in memory at once.
   private static final int CHUNK = 1 << 20;
 
-  /// Bytes of damaged tables that are read again at most.
+  /// The maximum number of bytes of damaged tables that are read again.
   private static final long MOST_AGAIN = 256L << 20;
 
   /// @param times the number of snapshots that share this table

@@ -5,10 +5,10 @@ import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdException;
 import java.nio.ByteBuffer;
 
-/// One zstd frame a cluster, without checksum, as QEMU writes.
+/// One zstd frame per cluster, without checksum, as QEMU writes.
 ///
-/// QEMU compresses at level 3. In a cluster of 64 KiB there is little for it to find that level 2
-/// does not: programs, libraries and texts come out 1.5 % longer, in 0.7 of the time.
+/// QEMU compresses at level 3. This class uses level 2, which finds almost as much in a 64 KiB
+/// cluster: programs, libraries and text come out 1.5 % larger, in 70 % of the time.
 final class ZstdEncoder implements ClusterEncoder {
   private static final int LEVEL = 2;
 

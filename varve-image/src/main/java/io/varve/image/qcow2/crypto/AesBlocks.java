@@ -5,7 +5,7 @@ import java.security.GeneralSecurityException;
 import javax.crypto.Cipher;
 import javax.crypto.spec.SecretKeySpec;
 
-/// AES by the Java runtime, which uses the processor's AES unit.
+/// AES from the JDK, which uses the processor's AES instructions.
 final class AesBlocks implements BlockCipher {
   private static final int BLOCK = 16;
   private final Cipher encryption;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.crypto;
 
-/// A block cipher with its key, applied to many blocks at once, each on its own (ECB). All modes
-/// are built on this one operation, in bulk, because that is what a processor's AES unit is fast
-/// at. Not safe for use by several threads at once.
+/// A keyed block cipher in ECB mode, applied to many blocks at once. All other modes are built on
+/// this bulk operation, because hardware AES is fastest that way. Not thread-safe.
 interface BlockCipher {
   /// Bytes of one block.
   int blockBytes();

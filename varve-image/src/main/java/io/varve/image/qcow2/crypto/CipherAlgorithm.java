@@ -3,7 +3,7 @@ package io.varve.image.qcow2.crypto;
 
 import org.jspecify.annotations.Nullable;
 
-/// Block ciphers that QEMU knows by name. LUKS has names for those with a family only.
+/// The block ciphers that QEMU supports. Only those with a family have a LUKS name.
 public enum CipherAlgorithm {
   AES_128("aes-128", Family.AES, 16),
   AES_192("aes-192", Family.AES, 24),
@@ -52,7 +52,7 @@ public enum CipherAlgorithm {
     return text;
   }
 
-  /// Null where LUKS has no name for the cipher.
+  /// Null if LUKS has no name for the cipher.
   @Nullable Family family() {
     return family;
   }

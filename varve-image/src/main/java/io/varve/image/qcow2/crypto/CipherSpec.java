@@ -18,8 +18,8 @@ record CipherSpec(
     return mode == CipherMode.XTS ? 2 * algorithm.keyBytes() : algorithm.keyBytes();
   }
 
-  /// The cipher that makes initialisation vectors. Its key is as long as the hash, so it need not
-  /// be the cipher of the data.
+  /// The cipher that generates initialisation vectors. Its key is as long as the hash, so it need
+  /// not be the cipher of the data.
   CipherAlgorithm ivCipher() throws CipherException {
     CipherAlgorithm.Family family = algorithm.family();
     if (family == null || family == CipherAlgorithm.Family.CAST5) {

@@ -7,7 +7,7 @@ import org.bouncycastle.jcajce.provider.digest.RIPEMD160;
 import org.bouncycastle.jcajce.provider.digest.SM3;
 import org.jspecify.annotations.Nullable;
 
-/// Hash functions that QEMU knows by name, for key derivation and for ESSIV.
+/// Hash functions that QEMU supports, for key derivation and for ESSIV.
 public enum HashAlgorithm {
   MD5("md5", "MD5", 16, 64),
   SHA1("sha1", "SHA-1", 20, 64),

@@ -3,7 +3,7 @@ package io.varve.image.qcow2.crypto;
 
 import org.jspecify.annotations.Nullable;
 
-/// How the number of a sector becomes its initialisation vector.
+/// How the initialisation vector is derived from the sector number.
 public enum IvGenerator {
   /// The low 32 bits of the number, little endian.
   PLAIN("plain"),

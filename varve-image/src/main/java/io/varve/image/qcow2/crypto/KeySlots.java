@@ -82,7 +82,7 @@ public final class KeySlots {
   /// Erases one slot; durable on return.
   ///
   /// @param passphrase if given, it must be the one that opens this slot
-  /// @param force also the last active slot, after which nobody can read the image
+  /// @param force permits erasing the last active slot, which makes the image unreadable
   public void erase(int slot, byte @Nullable [] passphrase, boolean force) throws IOException {
     try {
       requireSlot(slot);

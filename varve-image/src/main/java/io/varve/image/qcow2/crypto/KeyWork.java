@@ -69,7 +69,7 @@ public record KeyWork(RandomGenerator random, LongSupplier nanoClock) {
     }
   }
 
-  /// Refuses to stretch a passphrase for longer than is reasonable.
+  /// Refuses a key derivation that would take unreasonably long.
   static void requireBounded(String what, HashAlgorithm hash, int iterations, int length)
       throws CipherException {
     long count = iterations & 0xffff_ffffL;

@@ -19,7 +19,7 @@ public final class Luks {
   }
 
   /// @param offset of the LUKS header in the file
-  /// @param length its length, unsigned, as the header extension has it
+  /// @param length its length, unsigned, from the header extension
   /// @throws EncryptionException BAD_HEADER, in QEMU's words
   public static Luks read(Storage image, long offset, long length) throws IOException {
     return read(new Region(image, offset, length), false);
@@ -46,10 +46,10 @@ public final class Luks {
     return LuksInfo.of(header);
   }
 
-  /// Where the disk begins in the file that holds it.
+  /// Returns the offset of the payload in its file.
   ///
-  /// @param data the volume, or with a detached header the file beside it
-  /// @throws EncryptionException BAD_HEADER if the file ends before
+  /// @param data the volume, or the payload file if the header is detached
+  /// @throws EncryptionException BAD_HEADER if the file ends before that offset
   public long payloadIn(Storage data) throws IOException {
     if (header.payloadBytes() > data.size()) {
       throw new EncryptionException(

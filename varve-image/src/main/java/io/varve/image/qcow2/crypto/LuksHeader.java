@@ -10,7 +10,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// The 592 bytes at the start of a LUKS version 1 header; see the package for the layout. Parsing
-/// checks them in QEMU's order and refuses in QEMU's words, because platforms compare both.
+/// checks them in QEMU's order and fails with QEMU's messages, because platforms compare both.
 ///
 /// @param digestIterations unsigned
 /// @param payloadSector length of the whole header, sectors, unsigned
@@ -58,8 +58,8 @@ record LuksHeader(
     return new LuksHeader(spec, hash, payload, bytes, new byte[DIGEST], digestSalt, 0, uuid, slots);
   }
 
-  /// Sectors of one slot's key material. Wraps around like QEMU's for a hostile key length; what
-  /// wraps is refused by the checks or finds no cipher.
+  /// The number of sectors of one slot's key material. It overflows as in QEMU for a malicious key
+  /// length; such a header then fails validation or matches no cipher.
   private static int keySectors(int keyBytes) {
     long bytes = (keyBytes & 0xffff_ffffL) * LuksSlot.STRIPES;
     long sectors = (bytes + SectorCipher.SECTOR - 1) / SectorCipher.SECTOR;
@@ -220,8 +220,8 @@ record LuksHeader(
     out.put(Arrays.copyOf(name.getBytes(StandardCharsets.US_ASCII), NAME));
   }
 
-  /// Where the disk begins, bytes: after the header and its key material, or with a detached header
-  /// at 0.
+  /// The payload offset in bytes: after the header and its key material, or 0 with a detached
+  /// header.
   long payloadBytes() {
     return (payloadSector & 0xffff_ffffL) * SectorCipher.SECTOR;
   }

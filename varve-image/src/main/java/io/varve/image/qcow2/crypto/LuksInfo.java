@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 /// The unencrypted fields of a LUKS header, as `qemu-img info` reports them.
 ///
 /// @param ivHash null unless the generator is ESSIV
-/// @param uuid as the header has it, not checked
+/// @param uuid as stored in the header, not validated
 /// @param payloadOffset length of the header with its key material, bytes
 /// @param masterKeyIterations of the master key's digest
 public record LuksInfo(
@@ -24,8 +24,8 @@ public record LuksInfo(
 
   /// A key slot.
   ///
-  /// @param iterations 0 where it is not active
-  /// @param stripes 0 where it is not active
+  /// @param iterations 0 if it is inactive
+  /// @param stripes 0 if it is inactive
   /// @param keyOffset of the key material from the start of the LUKS header, bytes
   public record Slot(boolean active, long iterations, long stripes, long keyOffset) {}
 

@@ -3,7 +3,7 @@ package io.varve.image.qcow2.crypto;
 
 import java.nio.ByteBuffer;
 
-/// A key slot as the LUKS header has it; see the package for the layout. Numbers are unsigned.
+/// A key slot of the LUKS header; see the package for the layout. Numbers are unsigned.
 ///
 /// @param state [#ACTIVE], [#INACTIVE], or neither in a damaged header
 /// @param keySector where the key material begins, sectors from the start of the LUKS header

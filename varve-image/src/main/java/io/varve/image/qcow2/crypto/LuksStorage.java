@@ -80,7 +80,7 @@ public final class LuksStorage extends ForwardingStorage {
     volume.flush();
   }
 
-  /// Whole sectors, also where the file ends inside the last one.
+  /// Counts whole sectors, even if the file ends inside the last one.
   @Override
   public long size() throws IOException {
     return (Math.max(0, super.size() - payload) + SECTOR - 1) / SECTOR * SECTOR;

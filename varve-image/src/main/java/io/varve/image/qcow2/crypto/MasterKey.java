@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 final class MasterKey {
   private MasterKey() {}
 
-  /// The master key by the first slot that the passphrase opens.
+  /// Decrypts the master key from the first slot that the passphrase opens.
   ///
-  /// @return null if it opens none; the caller overwrites what it gets
+  /// @return null if it opens none; the caller must erase the returned key
   static byte @Nullable [] find(Region region, LuksHeader header, byte[] passphrase)
       throws IOException, CipherException {
     for (int slot = 0; slot < LuksHeader.SLOTS; slot++) {
@@ -24,7 +24,7 @@ final class MasterKey {
     return null;
   }
 
-  /// The master key by one slot.
+  /// Decrypts the master key from one slot.
   ///
   /// @return null if the slot is inactive or the passphrase does not open it
   static byte @Nullable [] fromSlot(Region region, LuksHeader header, int index, byte[] passphrase)
@@ -55,7 +55,7 @@ final class MasterKey {
     }
   }
 
-  /// The key material that gives the master key to a user with the passphrase.
+  /// Encrypts the master key with a passphrase, producing a slot's key material.
   static byte[] material(
       LuksHeader header, LuksSlot slot, byte[] key, byte[] passphrase, KeyWork work)
       throws CipherException {

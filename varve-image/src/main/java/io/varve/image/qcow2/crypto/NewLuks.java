@@ -25,7 +25,7 @@ public final class NewLuks {
   }
 
   /// @param image its name, for the message
-  /// @throws EncryptionException REFUSED where there is no such cipher, in QEMU's words
+  /// @throws EncryptionException REFUSED, with QEMU's message, if there is no such cipher
   public static NewLuks plan(String image, LuksOptions options, KeyWork work)
       throws EncryptionException {
     try {
@@ -50,8 +50,8 @@ public final class NewLuks {
     return plan.payloadBytes();
   }
 
-  /// Makes a master key and writes the header with one slot; not flushed. The rest of the header's
-  /// bytes in the file must be zero, or are left as they are.
+  /// Generates a master key and writes the header with one active slot, without flushing. The
+  /// header's other bytes in the file are not written, and should be zero.
   ///
   /// @param passphrase for the first slot; not kept, not changed
   public void writeTo(Storage image, long offset, byte[] passphrase) throws IOException {

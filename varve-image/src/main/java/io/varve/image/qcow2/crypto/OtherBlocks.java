@@ -6,8 +6,8 @@ import org.bouncycastle.crypto.engines.SerpentEngine;
 import org.bouncycastle.crypto.engines.TwofishEngine;
 import org.bouncycastle.crypto.params.KeyParameter;
 
-/// The ciphers that the Java runtime lacks, by BouncyCastle. The only user of its ciphers, so that
-/// the library is loaded only where an image names one of them.
+/// The ciphers that the JDK lacks, provided by BouncyCastle. No other class uses its ciphers, so
+/// the library is loaded only if an image needs one.
 final class OtherBlocks implements BlockCipher {
   private final org.bouncycastle.crypto.BlockCipher encryption;
   private final org.bouncycastle.crypto.BlockCipher decryption;

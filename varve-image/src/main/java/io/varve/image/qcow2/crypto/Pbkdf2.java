@@ -5,8 +5,9 @@ import java.security.DigestException;
 import java.security.MessageDigest;
 import java.util.Arrays;
 
-/// PBKDF2 with HMAC (RFC 8018). The states after the padded key are kept and cloned, which halves
-/// the work of the runtime's own, and the passphrase is bytes, never a string.
+/// PBKDF2 with HMAC (RFC 8018). The digest states after the padded key are cached and cloned, which
+/// halves the work compared with the JDK's implementation. The passphrase is a byte array, never a
+/// string.
 final class Pbkdf2 {
   private Pbkdf2() {}
 
@@ -59,7 +60,7 @@ final class Pbkdf2 {
     last.digest(round, 0, round.length);
   }
 
-  /// A digest that has taken in the key, padded to a block and masked.
+  /// A digest that has absorbed the key, padded to a block and masked.
   private static MessageDigest keyed(HashAlgorithm hash, byte[] secret, byte mask) {
     MessageDigest digest = hash.newDigest();
     byte[] key = secret.length > hash.blockBytes() ? digest.digest(secret) : secret;

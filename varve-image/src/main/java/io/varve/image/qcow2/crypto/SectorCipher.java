@@ -13,7 +13,7 @@ import java.util.Objects;
 /// pass of blocks then runs at the speed of its AES unit.
 ///
 /// Sectors are numbered consecutively. A last sector may be short, as in the key material of LUKS;
-/// it must consist of whole blocks. Not safe for use by several threads at once.
+/// it must consist of whole blocks. Not thread-safe.
 final class SectorCipher {
   static final int SECTOR = 512;
 
@@ -29,7 +29,7 @@ final class SectorCipher {
   private final byte[] vectors;
   private final byte[] mask;
 
-  /// @param key as many bytes as the spec says; not kept
+  /// @param key of the length that `spec` requires; not retained
   SectorCipher(CipherSpec spec, byte[] key) throws CipherException {
     spec.requirePossible();
     if (key.length != spec.keyBytes()) {
@@ -136,7 +136,7 @@ final class SectorCipher {
     xor(bytes, from, mask, 0, length);
   }
 
-  /// Counts up a block, read as a big endian number.
+  /// Increments a block as a big-endian number.
   private void increment(byte[] bytes, int from) {
     for (int at = from + block - 1; at >= from; at--) {
       bytes[at]++;
@@ -146,7 +146,8 @@ final class SectorCipher {
     }
   }
 
-  /// CBC decryption knows all ciphertext before it begins: each block takes its predecessor's.
+  /// Decrypts CBC in one pass. All ciphertext is available, so each decrypted block is XORed with
+  /// the preceding ciphertext block.
   private void unchain(long sector, byte[] bytes, int from, int length) {
     int sectors = initialise(sector, length);
     System.arraycopy(bytes, from, mask, block, length - block);
@@ -157,8 +158,8 @@ final class SectorCipher {
     xor(bytes, from, mask, 0, length);
   }
 
-  /// CBC encryption runs along a sector, but sectors do not depend on each other: the same block of
-  /// all of them is encrypted at once.
+  /// CBC encryption is sequential within a sector, but sectors are independent, so the block at the
+  /// same position in every sector is encrypted in one call.
   private void chain(long sector, byte[] bytes, int from, int length) {
     initialise(sector, length);
     for (int at = 0; at < Math.min(SECTOR, length); at += block) {
@@ -173,9 +174,9 @@ final class SectorCipher {
     }
   }
 
-  /// Makes the initialisation vectors of the sectors of a piece, one after the other.
+  /// Generates the initialisation vectors of a piece's sectors, in order.
   ///
-  /// @return how many
+  /// @return the number of sectors
   private int initialise(long firstSector, int length) {
     int sectors = (length + SECTOR - 1) / SECTOR;
     for (int i = 0; i < sectors; i++) {

@@ -15,11 +15,11 @@ import java.nio.ByteBuffer;
 /// | 16 | type, 1: dirty tracking |
 /// | 17 | log2 of the granularity, 9 to 31 |
 /// | 18-19 | length of the name, at most 1023; it ends at a NUL |
-/// | 20-23 | length of the extra data; QEMU knows none |
+/// | 20-23 | length of the extra data; QEMU supports none |
 /// | 24.. | extra data, name, zeros up to a multiple of 8 |
 public record BitmapDirectoryEntry(
     long tableOffset, int tableEntries, int flags, int granularityBits, Bytes name) {
-  /// An entry of a bitmap table: bits 9-55 offset, bit 0 all ones where the offset is 0.
+  /// An entry of a bitmap table: bits 9-55 offset, bit 0 all ones if the offset is 0.
   public static final long TABLE_OFFSET_MASK = 0x00ff_ffff_ffff_fe00L;
 
   public static final long TABLE_RESERVED_MASK = 0xff00_0000_0000_01feL;
@@ -57,7 +57,7 @@ public record BitmapDirectoryEntry(
     }
     int nameLength = src.getShort(start + 18) & 0xffff;
     long extra = src.getInt(start + 20) & 0xffff_ffffL;
-    // Narrowed as QEMU does it: what is too much for 32 bits is refused as extra data.
+    // Truncated to 32 bits as in QEMU. A length that overflows is refused as extra data.
     int length = (int) (FIXED_LENGTH + nameLength + extra + 7) & -8;
     if (src.remaining() < length) {
       throw broken(start, length, src.remaining());
@@ -130,7 +130,7 @@ public record BitmapDirectoryEntry(
     return lengthFor(name.length());
   }
 
-  /// Bytes of an entry whose name has that many.
+  /// The length of an entry whose name has `nameLength` bytes.
   public static int lengthFor(int nameLength) {
     return HeaderExtension.padded(FIXED_LENGTH + nameLength);
   }

@@ -56,7 +56,7 @@ public final class Bytes {
     dst.put(content);
   }
 
-  /// What comes before the first NUL: as far as a program written in C reads a text.
+  /// The bytes before the first NUL, which a C program would read as the string.
   public Bytes untilNul() {
     for (int i = 0; i < content.length; i++) {
       if (content[i] == 0) {
@@ -66,7 +66,7 @@ public final class Bytes {
     return this;
   }
 
-  /// The text, or null where these bytes are not a name: not UTF-8, or with a NUL inside.
+  /// Decodes the bytes as a name. Returns null if they are not UTF-8 or contain a NUL.
   public @Nullable String asName() {
     for (byte b : content) {
       if (b == 0) {
@@ -80,7 +80,7 @@ public final class Bytes {
     }
   }
 
-  /// The text for a message; what is not UTF-8 shows as replacement characters.
+  /// Decodes the bytes for a message. Invalid UTF-8 becomes replacement characters.
   public String asText() {
     return new String(content, StandardCharsets.UTF_8);
   }

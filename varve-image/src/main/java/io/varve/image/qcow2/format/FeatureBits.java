@@ -98,7 +98,8 @@ public final class FeatureBits {
     return Bytes.of(table.array());
   }
 
-  /// Names of the incompatible bits in `mask`, from the image's own table where it has them.
+  /// The names of the incompatible bits in `mask`, taken from the image's own table if it lists
+  /// them.
   public static String incompatibleNames(long mask, @Nullable Bytes table) {
     List<String> names = new ArrayList<>();
     long unnamed = mask;
@@ -127,7 +128,7 @@ public final class FeatureBits {
     return String.join(", ", names);
   }
 
-  /// Text up to the first NUL, with control characters made harmless: it goes into a message.
+  /// The text up to the first NUL, with control characters sanitized for use in a message.
   private static String paddedText(Bytes field) {
     String text = field.asText();
     int end = text.indexOf('\0');

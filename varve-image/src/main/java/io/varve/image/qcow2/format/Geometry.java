@@ -62,7 +62,7 @@ public record Geometry(int clusterBits, boolean extendedL2, int refcountOrder) {
     return (int) (offset & (clusterSize() - 1));
   }
 
-  /// The subclusters that a range touches in the cluster of its beginning, as a bit mask.
+  /// The subclusters that a range touches in its first cluster, as a bit mask.
   public int touched(long offset, long length) {
     int in = inCluster(offset);
     int last = (int) Math.min(clusterSize(), in + length) - 1;
@@ -82,7 +82,7 @@ public record Geometry(int clusterBits, boolean extendedL2, int refcountOrder) {
     return hostCluster << clusterBits;
   }
 
-  /// Clusters that `bytes` bytes fill, the last one perhaps in part.
+  /// The number of clusters needed for `bytes` bytes, rounded up.
   public long clustersFor(long bytes) {
     return (bytes + clusterSize() - 1) >>> clusterBits;
   }

@@ -6,9 +6,9 @@ import java.nio.ByteOrder;
 
 /// The header of a qcow2 image, version 2 or 3 (spec: "Header"; the table is in the package docs).
 ///
-/// A value: nothing here touches a file. [#parse] has checked everything that can be known from the
-/// header alone, with QEMU's limits and messages; whether Varve can work with the image is decided
-/// by [HeaderArea#parse].
+/// Immutable, and performs no I/O. [#parse] checks everything that can be verified from the header
+/// alone, with QEMU's limits and messages; whether Varve can work with the image is decided by
+/// [HeaderArea#parse].
 ///
 /// @param backingOffset host offset of the backing file name, 0: none
 /// @param backingSize bytes of that name
@@ -44,10 +44,10 @@ public record Header(
 
   public static final int V2_LENGTH = 72;
 
-  /// What Varve and QEMU write in version 3, before fields that they do not know.
+  /// The header length that Varve and QEMU write in version 3, excluding unknown fields.
   public static final int V3_LENGTH = 112;
 
-  /// The shortest that version 3 allows; without a compression type.
+  /// The minimum header length in version 3, which has no compression type.
   public static final int V3_MIN_LENGTH = 104;
 
   static final int COMPRESSION_TYPE_AT = 104;

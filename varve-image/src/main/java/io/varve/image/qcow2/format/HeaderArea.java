@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// What the first cluster holds: the header, its extensions in their order, and the backing file
-/// name. A value; unknown extensions and header fields survive parsing and encoding untouched.
+/// The contents of the first cluster: the header, its extensions in order, and the backing file
+/// name. Immutable; parsing and encoding preserve unknown extensions and header fields.
 ///
 /// The header's own backing offset and size describe where the name was found; encoding computes
 /// them again.
 ///
-/// @param backing bytes of the backing file name, null where the image names none
+/// @param backing bytes of the backing file name, null if the image has none
 public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nullable Bytes backing) {
 
   /// The order in which QEMU writes known extensions. All others follow.
@@ -30,15 +30,16 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
   }
 
   /// Reads the first cluster, or as much of it as the file has, and refuses what Varve cannot open:
-  /// unknown incompatible features, an image without refcounts, a name that is not text. Encryption
-  /// and an external data file are for the code that opens the data to refuse.
+  /// unknown incompatible features, an image without refcounts, a name that is not text. The code
+  /// that opens the data decides whether to refuse encryption or an external data file.
   public static HeaderArea parse(ByteBuffer cluster0) throws Qcow2FormatException {
     HeaderArea area = HeaderAreaParser.parse(cluster0, true);
     Refusals.requireOpenable(area);
     return area;
   }
 
-  /// Reads it from the first bytes of the cluster, if it ends there; else null.
+  /// Parses the area from the first bytes of the cluster. Returns null if they do not contain a
+  /// complete, valid area.
   public static @Nullable HeaderArea parseStart(ByteBuffer start) {
     try {
       HeaderArea area = parse(start);
@@ -48,7 +49,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
       }
       return end <= start.remaining() ? area : null;
     } catch (Qcow2FormatException _) {
-      // A caller that has the whole cluster can tell what is wrong with it, if anything is.
+      // The caller parses the whole cluster next, which reports any real damage.
       return null;
     }
   }
@@ -61,7 +62,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
 
   /// The first cluster as a whole, laid out as QEMU does: header, extensions, end marker, name.
   ///
-  /// @throws Qcow2FormatException UNSUPPORTED where it does not fit
+  /// @throws Qcow2FormatException UNSUPPORTED if it does not fit
   public byte[] encode() throws Qcow2FormatException {
     byte[] image = new byte[header.clusterSize()];
     HeaderLayout layout = HeaderLayout.natural(this);
@@ -69,7 +70,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
     return image;
   }
 
-  /// The name of the backing file, null where there is none; what is not UTF-8 shows as replacement
+  /// The name of the backing file, or null if there is none. Invalid UTF-8 becomes replacement
   /// characters.
   public @Nullable String backingName() {
     Bytes name = backing == null ? Bytes.EMPTY : backing.untilNul();
@@ -95,7 +96,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
 
   /// Varve's identity of the layer.
   ///
-  /// @throws Qcow2FormatException CORRUPT where it is there but damaged
+  /// @throws Qcow2FormatException CORRUPT if the extension is damaged
   public Optional<VarveIdentity> identity() throws Qcow2FormatException {
     return stored().map(own -> own.withSealed(false));
   }
@@ -109,7 +110,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
   /// The location of the persistent bitmaps. Empty if there are none, or if a program without
   /// bitmap support has written to the image and cleared the autoclear bit.
   ///
-  /// @throws Qcow2FormatException CORRUPT where the extension breaks the rules
+  /// @throws Qcow2FormatException CORRUPT if the extension is invalid
   public Optional<BitmapsExtension> bitmaps() throws Qcow2FormatException {
     Bytes data = extension(HeaderExtension.BITMAPS).orElse(null);
     return data == null || (header.autoclear() & FeatureBits.BITMAPS) == 0
@@ -152,7 +153,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
     Refusals.requireSupported(this);
   }
 
-  /// Incompatible bits that Varve does not know, by name; empty where there are none.
+  /// The names of the unknown incompatible bits; empty if there are none.
   public String unknownFeatures() {
     long unknown = header.incompatible() & ~FeatureBits.KNOWN_INCOMPATIBLE;
     Bytes table = extension(HeaderExtension.FEATURE_NAMES).orElse(null);
@@ -163,7 +164,7 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
     return new HeaderArea(newHeader, extensions, backing);
   }
 
-  /// Names another backing file, or none.
+  /// Sets or removes the backing file name.
   ///
   /// @param format may be null: then no format is recorded
   public HeaderArea withBacking(@Nullable String name, @Nullable String format) {

@@ -23,8 +23,8 @@ final class HeaderAreaParser {
     return new HeaderArea(header, extensions, backing(src, header));
   }
 
-  /// The list ends at its end marker, at the backing file name, or with the cluster. A file that
-  /// ends earlier reads as zero there, as QEMU reads it: an end marker.
+  /// The list ends at its end marker, at the backing file name, or at the end of the cluster. As in
+  /// QEMU, bytes beyond the end of the file read as zero, which is an end marker.
   private static List<HeaderExtension> extensions(ByteBuffer src, Header header)
       throws Qcow2FormatException {
     List<HeaderExtension> found = new ArrayList<>();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.format;
 
-/// Puts a [Header] together, for a new image or from another header. Not for use by two threads.
+/// Builds a [Header], for a new image or from another header. Not thread-safe.
 public final class HeaderBuilder {
   private static final int DEFAULT_REFCOUNT_ORDER = 4;
 
@@ -107,7 +107,7 @@ public final class HeaderBuilder {
     return this;
   }
 
-  /// Sets the incompatible bit that goes with the type as well.
+  /// Also sets the corresponding incompatible feature bit.
   public HeaderBuilder compressionType(int type) {
     compressionType = type;
     incompatible =

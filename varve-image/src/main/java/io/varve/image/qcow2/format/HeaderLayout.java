@@ -3,8 +3,8 @@ package io.varve.image.qcow2.format;
 
 import java.nio.ByteBuffer;
 
-/// Where the parts of one header area go in the first cluster: the area (header, extensions, end
-/// marker) from 0 to `areaEnd`, and the backing file name at `nameAt`, not before `areaEnd`.
+/// The layout of a header area in the first cluster. The area (header, extensions, end marker)
+/// spans 0 to `areaEnd`, and the backing file name starts at `nameAt`, which is at least `areaEnd`.
 record HeaderLayout(HeaderArea area, int areaEnd, int nameAt) {
 
   /// QEMU's layout: the name directly after the end marker. The table of feature names is omitted
@@ -56,7 +56,7 @@ record HeaderLayout(HeaderArea area, int areaEnd, int nameAt) {
     return nameAt + nameLength(area);
   }
 
-  /// Puts all parts into `image`, which begins with the first cluster; other bytes stay.
+  /// Writes all parts into `image`, which starts with the first cluster. Other bytes are unchanged.
   void writeTo(byte[] image) {
     writeArea(image);
     writeName(image);

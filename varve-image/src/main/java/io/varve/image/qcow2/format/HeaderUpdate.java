@@ -55,15 +55,15 @@ public final class HeaderUpdate {
   /// Returns the writes in order; none if nothing changes.
   ///
   /// @param oldCluster0 the first cluster as it is in the file; may end where the file ends
-  /// @throws Qcow2FormatException UNSUPPORTED where the new area does not fit; nothing is planned
+  /// @throws Qcow2FormatException UNSUPPORTED if the new area does not fit; nothing is planned
   public static List<SectorWrite> plan(byte[] oldCluster0, HeaderArea next)
       throws Qcow2FormatException {
     HeaderArea old = HeaderArea.inspect(ByteBuffer.wrap(oldCluster0));
     return plan(oldCluster0, old.inOrder(), next.inOrder(), false);
   }
 
-  /// As [#plan], with the new extensions in the order that they have, and the backing name right
-  /// after them, unless the old name is there.
+  /// Like [#plan], but keeps the order of the new extensions, and places the backing file name
+  /// directly after them unless the old name occupies that space.
   public static List<SectorWrite> planAsOrdered(byte[] oldCluster0, HeaderArea next)
       throws Qcow2FormatException {
     return plan(oldCluster0, HeaderArea.inspect(ByteBuffer.wrap(oldCluster0)), next, true);
@@ -90,7 +90,8 @@ public final class HeaderUpdate {
     step(natural::writeTo);
   }
 
-  /// The new area with the name where it is: nothing outside of the extensions changes.
+  /// The new layout with the backing file name at its old offset, so that only the extensions
+  /// change.
   private @Nullable HeaderLayout inPlace() {
     Bytes name = next.backing();
     int end = HeaderLayout.lengthOf(next);
@@ -145,8 +146,8 @@ public final class HeaderUpdate {
     return true;
   }
 
-  /// The new layout with the name where it does not touch the old one outside of the first sector,
-  /// or null where there is no such place.
+  /// A new layout whose backing file name does not overlap the old name outside the first sector,
+  /// or null if there is none.
   private @Nullable HeaderLayout besideOldName(HeaderLayout natural) {
     if (next.backing() == null) {
       return natural;
@@ -168,7 +169,7 @@ public final class HeaderUpdate {
     return new HeaderLayout(area, HeaderLayout.lengthOf(area), layout.nameAt());
   }
 
-  /// The old area with all its extensions in the first sector, or null where they do not fit there.
+  /// The old area with all its extensions in the first sector, or null if they do not fit.
   private @Nullable HeaderLayout oldWithoutTable() {
     HeaderArea area = old.without(HeaderExtension.FEATURE_NAMES);
     int end = HeaderLayout.lengthOf(area);
@@ -177,7 +178,8 @@ public final class HeaderUpdate {
     return fits ? new HeaderLayout(area, end, nameAt) : null;
   }
 
-  /// Where the extensions end in the file now; their end marker is left out where a name follows.
+  /// The end of the extensions in the old area. It excludes the end marker if the backing file name
+  /// overlaps it.
   private int oldAreaEnd() {
     int end = old.header().headerLength();
     for (HeaderExtension extension : old.extensions()) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.qcow2.format;
 
-/// The limits that QEMU 10 enforces when it opens an image. The format itself has wider ones in
-/// places; what goes beyond these no program would open, so Varve refuses it as QEMU does.
+/// The limits that QEMU 10 enforces when it opens an image. The format allows more in places, but
+/// no program would open such an image, so Varve refuses it as QEMU does.
 public final class Limits {
   public static final int MIN_CLUSTER_BITS = 9;
   public static final int MAX_CLUSTER_BITS = 21;

@@ -6,12 +6,12 @@ import org.jspecify.annotations.Nullable;
 
 /// The bytes violate the qcow2 format, or require a feature that Varve does not support.
 ///
-/// The message reads `structure at offset: what, expected, found`; the caller, who knows the file,
-/// puts its name in front. The wording of `what` is QEMU's where QEMU has one.
+/// The message reads `structure at offset: what, expected, found`; the caller prefixes the file's
+/// name. The wording of `what` is QEMU's where QEMU has one.
 public final class Qcow2FormatException extends IOException {
   private static final long serialVersionUID = 1L;
 
-  /// What a caller can do about it.
+  /// The category of the error, which determines the remedy.
   public enum Kind {
     /// The file has another format.
     NOT_QCOW2,
@@ -108,7 +108,7 @@ public final class Qcow2FormatException extends IOException {
     return message;
   }
 
-  /// What is wrong, without where and why: QEMU's own words where QEMU refuses the same.
+  /// The problem without its location and details, in QEMU's wording if QEMU has the same error.
   public String what() {
     return what;
   }

@@ -13,7 +13,7 @@ import java.util.UUID;
 /// | 0-15 | log id |
 /// | 16-23 | hash of the writer's host |
 /// | 24-31 | hash of that host's boot id |
-/// | 32-39 | inode number of the layer, to tell it from a copy |
+/// | 32-39 | inode number of the layer, to distinguish it from a copy |
 /// | 40-43 | user id of the log's owner |
 public record RedoExtension(UUID log, long host, long boot, long inode, int owner) {
   /// "VRDO".

@@ -17,12 +17,12 @@ public final class RefcountWidth {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-  /// Most bytes that are compared at a time.
+  /// The maximum number of bytes compared at a time.
   private static final int STEP = 4096;
 
   private RefcountWidth() {}
 
-  /// The count at `index` of a block, or of a part of one that begins at a byte of its own.
+  /// Returns the refcount at `index` of a block, or of a byte-aligned part of one.
   public static long get(byte[] block, int index, int order) {
     return switch (order) {
       case 3 -> block[index] & 0xffL;
@@ -49,7 +49,7 @@ public final class RefcountWidth {
     }
   }
 
-  /// The first of `count` counts from `index` on that equals `value`, or -1.
+  /// The index of the first of `count` refcounts, starting at `index`, that equals `value`; or -1.
   public static int find(byte[] block, int index, int count, int order, long value) {
     int end = index + count;
     for (int i = index; i < end; i += alike(block, i, end - i, order)) {
@@ -60,7 +60,8 @@ public final class RefcountWidth {
     return -1;
   }
 
-  /// The first of `count` counts from `index` on that differs from `value`, or -1.
+  /// The index of the first of `count` refcounts, starting at `index`, that differs from `value`;
+  /// or -1.
   public static int findOther(byte[] block, int index, int count, int order, long value) {
     int end = index + count;
     for (int i = index; i < end; i += alike(block, i, end - i, order)) {
@@ -71,7 +72,8 @@ public final class RefcountWidth {
     return -1;
   }
 
-  /// How many of `count` counts, one or more, from `index` on are known to equal the first of them.
+  /// The length, from 1 to `count`, of a run of equal refcounts that starts at `index`. It need not
+  /// be maximal.
   ///
   /// Adjacent refcounts are usually equal, so this compares the block with itself shifted by one
   /// entry. It takes short steps, because the comparison is interpreted until the JIT compiles it.
@@ -86,7 +88,7 @@ public final class RefcountWidth {
     return (other < 0 ? last - from : other) / width + 1;
   }
 
-  /// Stores the same count `count` times from `index` on.
+  /// Sets `count` refcounts, starting at `index`, to the same value.
   public static void fill(byte[] block, int index, int count, int order, long value) {
     if (order < 3) {
       for (int i = index; i < index + count; i++) {
@@ -103,7 +105,7 @@ public final class RefcountWidth {
     }
   }
 
-  /// Adds `delta` to each of `count` counts from `index` on; each result must fit the width.
+  /// Adds `delta` to `count` refcounts, starting at `index`. Each result must fit the width.
   public static void add(byte[] block, int index, int count, int order, int delta) {
     int end = index + count;
     for (int i = index; i < end; ) {

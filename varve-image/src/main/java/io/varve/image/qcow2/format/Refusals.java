@@ -22,8 +22,8 @@ final class Refusals {
     }
   }
 
-  /// @param src the first cluster, whose table of feature names is looked for
-  /// @param header as far as it is read
+  /// @param src the first cluster, which is searched for the feature name table
+  /// @param header the fields parsed so far
   static void requireKnownFeatures(ByteBuffer src, Header header) throws Qcow2FormatException {
     long unknown = header.incompatible() & ~FeatureBits.KNOWN_INCOMPATIBLE;
     if (unknown != 0) {

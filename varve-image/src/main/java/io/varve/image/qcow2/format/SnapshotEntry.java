@@ -16,7 +16,7 @@ import java.nio.ByteOrder;
 /// | 12-13, 14-15 | length of the id, of the name |
 /// | 16-19, 20-23 | time: seconds since 1970 UTC, nanoseconds |
 /// | 24-31 | running time of the guest, nanoseconds |
-/// | 32-35 | size of the VM state, 0 where it needs 64 bits |
+/// | 32-35 | size of the VM state, 0 if it needs 64 bits |
 /// | 36-39 | length of the extra data |
 /// | 40.. | extra data: VM state size (8), disk size (8), icount (8), then unknown fields |
 /// | .. | id, name, zeros up to a multiple of 8 |
@@ -48,7 +48,7 @@ public record SnapshotEntry(
   /// The offset of the extra data length in an entry.
   static final int EXTRA_SIZE_AT = 36;
 
-  /// Extra data that Varve knows and writes.
+  /// The length of the extra data that Varve interprets and writes.
   static final int KNOWN_EXTRA = 24;
 
   private static final String STRUCTURE = "snapshot table";
@@ -208,7 +208,7 @@ public record SnapshotEntry(
     return FIXED_LENGTH + KNOWN_EXTRA + unknownExtra.length() + textLength();
   }
 
-  /// @param currentSize recorded where the entry itself has no disk size
+  /// @param currentSize recorded if the entry has no disk size
   void encode(ByteBuffer dst, long currentSize) {
     boolean small = vmStateSize >= 0 && vmStateSize <= 0xffff_ffffL;
     dst.putLong(l1Offset).putInt(l1Size);

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 ///   of them
 /// @param discarded the number of discarded entries and extra data fields
 public record SnapshotSalvage(SnapshotTable.Loaded table, int discarded) {
-  /// Memory and time are bounded by the limits, whatever the table says.
+  /// Memory and time are bounded by the limits, regardless of the table's values.
   ///
   /// @param notices receives QEMU's message for each discarded item
   public static SnapshotSalvage read(
@@ -58,7 +58,7 @@ public record SnapshotSalvage(SnapshotTable.Loaded table, int discarded) {
         new SnapshotTable.Loaded(List.copyOf(entries), end - start - padding, 0), most);
   }
 
-  /// Puts an entry together as if it had no more extra data than is allowed.
+  /// Parses an entry, ignoring the extra data beyond the limit.
   private static SnapshotEntry read(
       SnapshotTable.Source source, ByteBuffer fixed, long at, long extra, int index)
       throws IOException {

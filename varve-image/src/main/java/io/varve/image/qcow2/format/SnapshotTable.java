@@ -13,26 +13,26 @@ import java.util.List;
 public final class SnapshotTable {
   private static final String STRUCTURE = "snapshot table";
 
-  /// Read at once while the end of the table is not known.
+  /// The read size while the end of the table is unknown.
   private static final int STEP = 64 << 10;
 
-  /// Where the bytes come from; `Storage::read` is one.
+  /// The source of the table's bytes, such as `Storage::read`.
   @FunctionalInterface
   public interface Source {
     /// Fills `dst` from this host offset on.
     void read(long position, ByteBuffer dst) throws IOException;
   }
 
-  /// A table as it was found.
+  /// A table as read from the file.
   ///
   /// @param length bytes in the file, without the padding of the last entry
-  /// @param incomplete entries without a disk size, which version 3 asks for
+  /// @param incomplete entries without a disk size, which version 3 requires
   public record Loaded(List<SnapshotEntry> entries, long length, int incomplete) {}
 
   private SnapshotTable() {}
 
   /// Reads the table that the header names. Memory and time are bounded by the file's length, by
-  /// the number of entries and by 64 MiB, whatever the header says.
+  /// the number of entries and by 64 MiB, regardless of the header's values.
   ///
   /// @param fileSize length of the file in bytes: a table that reaches past it is truncated
   public static Loaded load(Source source, Header header, long fileSize) throws IOException {
@@ -57,7 +57,7 @@ public final class SnapshotTable {
     return entries;
   }
 
-  /// The table's bytes, empty for no snapshots. As QEMU's, it ends with the last entry, unpadded.
+  /// Encodes the table; empty if there are no snapshots. As in QEMU, the last entry is not padded.
   ///
   /// @param currentSize size of the disk, for entries that have none of their own
   /// @throws Qcow2FormatException UNSUPPORTED beyond 65536 snapshots or 64 MiB
@@ -128,7 +128,7 @@ public final class SnapshotTable {
       if (left < SnapshotEntry.FIXED_LENGTH) {
         throw truncated(STRUCTURE, at, length, left);
       }
-      // The last entry's padding may lie past the end of the file; it reads as zero there.
+      // The last entry's padding may extend past the end of the file; it reads as zero there.
       int fill = (int) Math.max(length, Math.min(STEP, left));
       if (length > HeaderExtension.padded((int) Math.min(left, 1 << 30))) {
         throw truncated(STRUCTURE, at, length, left);

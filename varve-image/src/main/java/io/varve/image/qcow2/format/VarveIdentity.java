@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
 /// @param parentId the layer that backs this one, null for a disk's first layer
 /// @param diskId the disk that this layer belongs to; a clone's first overlay carries the clone's
 /// @param diskName 1 to [#MAX_NAME] bytes of UTF-8
-/// @param snapshotName the snapshot that this frozen layer is, or was where the role is DELETED;
-///   else null
+/// @param snapshotName the snapshot that this frozen layer is, or was if the role is DELETED; else
+///   null
 /// @param snapshotId id of that snapshot, or null
 /// @param createdEpochMillis when the layer was made, milliseconds since 1970 UTC
 /// @param frozenEpochMillis when it was frozen, 0 while it takes writes
-/// @param unknown further fields, kept byte for byte: [#origin()] where there are 16 bytes or more,
-///   then a byte of flags ([#held()], [#workedWith()]); with 1 byte the flags alone. Where the role
-///   is DELETED the last 8 bytes are [#deletedUntil()]
+/// @param unknown further fields, kept byte for byte: [#origin()] if there are 16 bytes or more,
+///   then a byte of flags ([#held()], [#workedWith()]); with 1 byte the flags alone. If the role is
+///   DELETED the last 8 bytes are [#deletedUntil()]
 public record VarveIdentity(
     UUID layerId,
     @Nullable UUID parentId,
@@ -48,7 +48,7 @@ public record VarveIdentity(
 
   /// The layer's role in its disk. The ordinals are stored in the file.
   public enum Role {
-    /// It takes the disk's writes.
+    /// The active layer, which receives the disk's writes.
     ACTIVE,
     /// Frozen, and reachable by a name.
     SNAPSHOT,
@@ -77,7 +77,7 @@ public record VarveIdentity(
     }
   }
 
-  /// The identity of a layer that takes writes.
+  /// The identity of an active layer.
   public static VarveIdentity active(
       UUID layerId, @Nullable UUID parentId, UUID diskId, String diskName, long createdMillis) {
     return new VarveIdentity(
@@ -125,7 +125,7 @@ public record VarveIdentity(
         : 0;
   }
 
-  /// The same layer, taking writes.
+  /// Returns a copy with the active role.
   public VarveIdentity asActive() {
     VarveIdentity plain = flags() == 0 ? this : with(fields(origin(), 0));
     return plain.with(parentId, Role.ACTIVE, null, null, 0);
@@ -202,7 +202,7 @@ public record VarveIdentity(
         role == Role.DELETED ? deleted(origin(), all, deletedUntil()) : fields(origin(), all));
   }
 
-  /// 0 for an active layer, and where there are none.
+  /// The flags; 0 for an active layer, or if none are stored.
   private int flags() {
     int length = unknown.length() - (role == Role.DELETED ? TIME_LENGTH : 0);
     return role != Role.ACTIVE && length > 0 && length % ORIGIN_LENGTH == 1

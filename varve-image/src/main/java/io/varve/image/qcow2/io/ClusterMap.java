@@ -304,7 +304,7 @@ public final class ClusterMap {
     };
   }
 
-  /// As [#l2Table], -1 where the entry is damaged.
+  /// Like [#l2Table], but returns -1 if the entry is damaged.
   private long l2TableOrDamaged(long guestOffset) throws IOException {
     long index = geometry.l1Index(guestOffset);
     boolean damaged =

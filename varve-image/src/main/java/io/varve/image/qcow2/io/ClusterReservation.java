@@ -52,7 +52,7 @@ public final class ClusterReservation {
   /// The number of leading clusters with an empty entry, the common case in a new image.
   private final long empty;
 
-  /// Clusters of the run that the index refers to by now.
+  /// The number of clusters of the run that the index already refers to.
   private long referred;
 
   /// @param inPlace the host clusters are already assigned, but partly unallocated
@@ -129,7 +129,8 @@ public final class ClusterReservation {
     return shared;
   }
 
-  /// As [#write], for data that is durable elsewhere: it is durable here before its reference.
+  /// Like [#write], for data that is already durable elsewhere. The copy is made durable before the
+  /// index refers to it.
   public void fill(ByteBuffer src, Below below) throws IOException {
     ordered = true;
     write(src, below);

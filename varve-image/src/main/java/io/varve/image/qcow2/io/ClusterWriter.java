@@ -8,8 +8,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/// Writes guest data: in place where the cluster belongs to the active tree alone, else to a new
-/// host cluster with the untouched rest copied (redirect or copy on write).
+/// Writes guest data in place if only the active tree refers to the cluster. Otherwise it writes to
+/// a new host cluster and copies the unmodified part (redirect or copy on write).
 ///
 /// Data is written before the index changes in memory, and
 /// [io.varve.image.qcow2.metadata.FlushOrder] keeps that order on disk.
@@ -30,8 +30,8 @@ public class ClusterWriter {
     this.tables = tables;
   }
 
-  /// Writes the beginning of `src` if that changes no index, and returns its length, else 0. Enough
-  /// under the layer's shared lock, for whole units ([DataArea#inPlaceUnit()]).
+  /// Writes the start of `src` if that needs no index change, and returns the bytes written, or 0.
+  /// The layer's shared lock suffices for whole units ([DataArea#inPlaceUnit()]).
   public int writeInPlace(long at, ByteBuffer src) throws IOException {
     HostRange range = inPlace(at, src.remaining());
     if (range == null) {
@@ -44,8 +44,8 @@ public class ClusterWriter {
   /// A range of the data area.
   public record HostRange(long host, long length) {}
 
-  /// Where the beginning of a guest range can be overwritten without a change of the index; null if
-  /// it cannot. Needs the layer's shared lock.
+  /// Returns the host range in which the start of a guest range can be overwritten without changing
+  /// the index, or null if there is none. Requires the layer's shared lock.
   public @Nullable HostRange inPlace(long at, long maxLength) throws IOException {
     long host = -1;
     long length = 0;
@@ -77,7 +77,7 @@ public class ClusterWriter {
     write(at, at, src, below);
   }
 
-  /// As [#write(long, ByteBuffer, Below)], for the rest of a request.
+  /// Like [#write(long, ByteBuffer, Below)], for the rest of a request.
   ///
   /// @param begin guest offset of the request, of which everything before `at` is written
   public void write(long begin, long at, ByteBuffer src, Below below) throws IOException {

@@ -33,7 +33,7 @@ public class Resizer {
     this.geometry = parts.geometry();
   }
 
-  /// Refuses what the format cannot do; nothing has changed then.
+  /// Refuses a size that the format cannot represent, before any change.
   public void requirePossible(long newSize) throws UnsupportedImageException {
     String name = parts.storage().name();
     if (newSize < 0 || newSize % 512 != 0) {

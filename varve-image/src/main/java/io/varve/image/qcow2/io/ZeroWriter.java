@@ -60,7 +60,7 @@ public final class ZeroWriter {
     }
   }
 
-  /// As [#zero], but leaves what reads as zero already as it is.
+  /// Like [#zero], but skips ranges that already read as zero.
   public void zeroWhereNeeded(long at, long end, long diskSize, Below below) throws IOException {
     for (long position = at; position < end; ) {
       // This skips the whole range of a missing table, which matters if a disk grows by terabytes.
@@ -228,7 +228,7 @@ public final class ZeroWriter {
     }
   }
 
-  /// Makes the cluster read as zero and leaves it whatever host cluster it has.
+  /// Makes the cluster read as zero and keeps its host cluster, if any.
   ///
   /// @param discard also punch out the host cluster's content
   private void keepAsZero(long position, boolean discard) throws IOException {

@@ -317,7 +317,7 @@ public class FlushOrder {
     writeNow(seal(false));
   }
 
-  /// As [#commitCounts], for tables that the header names next.
+  /// Like [#commitCounts], for tables that the next header write will refer to.
   public void commitTables() throws IOException {
     commitCounts();
   }

@@ -48,7 +48,7 @@ public class MetadataCache {
 
   private final ConcurrentHashMap<Long, MetadataBlock> blocks = new ConcurrentHashMap<>();
 
-  /// What [#storedFrom] has found, until something is written.
+  /// Caches the results of [#storedFrom] until the next write.
   private final ConcurrentHashMap<Long, Long> stored = new ConcurrentHashMap<>();
 
   /// The dirty blocks of each [WriteStage], by host offset.

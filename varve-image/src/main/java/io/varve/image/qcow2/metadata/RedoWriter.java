@@ -49,7 +49,7 @@ public final class RedoWriter {
     }
   }
 
-  /// Notes a change that no record describes.
+  /// Records a change that no record describes.
   @SuppressWarnings("NonAtomicVolatileUpdate") // Only the holder of the exclusive lock writes it.
   public void skip() {
     if (enabled) {

@@ -17,7 +17,7 @@ public final class SnapshotL1 {
 
   private SnapshotL1() {}
 
-  /// Loads the table of a snapshot that is to be read or applied: one that maps all of its disk.
+  /// Loads a snapshot's table for reading or reverting, which requires that it map the whole disk.
   ///
   /// @throws CorruptImageException if it does not, since a size that the table cannot map costs
   ///   time and memory that the file does not justify

@@ -115,8 +115,8 @@ public final class SnapshotStore {
   /// Appends a snapshot. QEMU layout mode records its lineage only if another snapshot already has
   /// one.
   private List<SnapshotEntry> with(SnapshotEntry taken, SnapshotRequest request) {
-    boolean told = entries.stream().anyMatch(entry -> SnapshotLineage.of(entry).isPresent());
-    if (told || !parts.rules().qemuLayout()) {
+    boolean hasLineage = entries.stream().anyMatch(entry -> SnapshotLineage.of(entry).isPresent());
+    if (hasLineage || !parts.rules().qemuLayout()) {
       return SnapshotLineage.taken(entries, taken, request.origin());
     }
     return Stream.concat(entries.stream(), Stream.of(taken)).toList();
@@ -348,12 +348,12 @@ public final class SnapshotStore {
       return;
     }
     begin();
-    byte[] told = SnapshotTable.encode(entries, parts.header().now().size());
-    List<SnapshotEntry> next = SnapshotTable.parse(ByteBuffer.wrap(told), entries.size());
+    byte[] encoded = SnapshotTable.encode(entries, parts.header().now().size());
+    List<SnapshotEntry> next = SnapshotTable.parse(ByteBuffer.wrap(encoded), entries.size());
     Attempt attempt = new Attempt();
     ClusterRun table;
     try {
-      table = attempt.write(told);
+      table = attempt.write(encoded);
       attempt.flush();
     } catch (IOException e) {
       throw attempt.undo(e);
@@ -439,7 +439,7 @@ public final class SnapshotStore {
     return Long.toString(highest + 1);
   }
 
-  /// As C's `strtoul`, which QEMU uses: the digits at the start, 0 without any.
+  /// Parses the leading digits like C's `strtoul`, which QEMU uses. Returns 0 if there are none.
   private static long leadingNumber(String id) {
     long number = 0;
     for (int i = 0; i < id.length() && i < 18 && Character.isDigit(id.charAt(i)); i++) {

@@ -10,7 +10,7 @@ import io.varve.image.storage.StorageEvent;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// Allocates as QEMU does, which looks at the refcount blocks one after the other.
+/// Allocates as QEMU does, by scanning the refcount blocks in sequence.
 final class StepAllocator extends ClusterAllocator {
   private final Storage storage;
   private final Refcounts refcounts;
