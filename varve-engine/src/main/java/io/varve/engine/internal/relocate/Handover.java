@@ -293,8 +293,8 @@ public final class Handover {
   }
 
   /// Like [#updateDefinition(Runner)], unless the VM no longer exists.
-  public void updateDefinition(VmConnector runners) throws IOException {
-    try (Runner runner = runners.connectGuest(vm)) {
+  public void updateDefinition(VmConnector connector) throws IOException {
+    try (Runner runner = connector.connectGuest(vm)) {
       updateDefinition(runner);
     } catch (VmGoneException _) {
       // It has no definition.
