@@ -102,7 +102,9 @@ final class VmProtect extends Action {
     List<String> lines = steps(report);
     report.notes().forEach(note -> lines.add("  note: " + note));
     if (!report.authorizedKeys().isEmpty()) {
-      lines.add("restrict the keys in ~/.ssh/authorized_keys on the backup host:");
+      lines.add(
+          "unless the keys are restricted already, use these lines in ~/.ssh/authorized_keys"
+              + " there:");
       report.authorizedKeys().forEach(line -> lines.add("  " + line));
     }
     if (dryRun) {
@@ -130,7 +132,7 @@ final class VmProtect extends Action {
       if (step.problem() == null) {
         lines.add("  %-9s  %s".formatted(part, step.text()));
       } else {
-        lines.add("! %-9s  failed to %s: %s".formatted(part, step.text(), step.problem()));
+        lines.add("! %-9s  failed: %s".formatted(part, step.problem()));
         if (step.cure() != null) {
           lines.add("  cure: " + step.cure());
         }

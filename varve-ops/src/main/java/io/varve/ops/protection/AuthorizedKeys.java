@@ -16,13 +16,14 @@ final class AuthorizedKeys {
 
   /// The first lets this host send. The second is for restores, with a key that is kept elsewhere.
   /// They use the commands' earlier names, which every version on the backup host has.
+  ///
+  /// They name no `--sender`. A key with one cannot read a replica that was sent without it, or
+  /// under another name, and this host does not know how its key is restricted now.
   static List<String> lines(OperationContext context, Destination to) throws IOException {
-    String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-    String sender = host.replaceFirst("\\..*", "").replaceAll("[^A-Za-z0-9_-]", "-");
-    String line = "restrict,command=\"varve %s %s --sender %s\" %s";
+    String line = "restrict,command=\"varve %s %s\" %s";
     return List.of(
-        line.formatted("disk receive", to.pool(), sender, publicKey(context)),
-        line.formatted("copy serve", to.pool(), sender, "PUBLIC-KEY-FOR-RESTORES"));
+        line.formatted("disk receive", to.pool(), publicKey(context)),
+        line.formatted("copy serve", to.pool(), "PUBLIC-KEY-FOR-RESTORES"));
   }
 
   /// Ssh uses the account's home directory, whatever `HOME` is.

@@ -321,8 +321,10 @@ final class ProtectionPlanner {
           if (!test.passed()) {
             throw ProtectionPlan.failure(
                 test.detail(),
-                "If the guest has no agent, name a text of its serial console: varve vm protect %s --pattern 'login:'"
-                    .formatted(vm));
+                pattern != null
+                    ? "Remove the cause, then repeat the command."
+                    : "If the guest has no agent, name a text of its serial console: varve vm protect %s --pattern 'login:'"
+                        .formatted(vm));
           }
           return "@%s booted; repeated every %s".formatted(test.snapshot(), cadence.words());
         });

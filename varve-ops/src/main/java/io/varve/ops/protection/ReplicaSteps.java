@@ -63,7 +63,8 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
             () -> {
               if (!sent.containsAll(wanted)) {
                 throw ProtectionPlan.failure(
-                    "it continues until the other replicas are complete", "");
+                    "replication to " + to + " continues until the other replicas are complete",
+                    "");
               }
               return ProtectionEnd.forget(plan.vm(), to, context);
             });
@@ -117,16 +118,18 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {
       FailedTransfer failure = result.failed().getFirst();
-      throw ProtectionPlan.failure(failure.disk() + ": " + failure.reason(), failure.cure());
+      throw ProtectionPlan.failure(
+          "%s to %s: %s".formatted(failure.disk(), to, failure.reason()), failure.cure());
     }
     for (Transfer transfer : result.copies()) {
       if (transfer.problem() != null || transfer.snapshot() == null) {
         String reason =
             Objects.requireNonNullElse(transfer.problem(), "it has no snapshot to send");
-        throw ProtectionPlan.failure(transfer.disk() + ": " + reason, "");
+        throw ProtectionPlan.failure("%s to %s: %s".formatted(transfer.disk(), to, reason), "");
       }
     }
     long bytes = result.copies().stream().mapToLong(Transfer::sentBytes).sum();
-    return "%s has the newest snapshot; %s sent".formatted(to, ByteSize.human(bytes));
+    return "%s has @%s; %s sent"
+        .formatted(to, result.copies().getFirst().snapshot(), ByteSize.human(bytes));
   }
 }

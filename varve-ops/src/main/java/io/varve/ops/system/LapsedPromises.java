@@ -156,7 +156,7 @@ public final class LapsedPromises {
                 : "the replica in %s is %s behind"
                     .formatted(copy.to(), Count.of(copy.behind(), "snapshot")),
             Fixes.request(
-                "Replicate it: varve replica send %s %s"
+                "Try again; a failure prints its own fix: varve replica send %s %s"
                     .formatted(copy.disk(), ShellWord.of(copy.to())),
                 CopyOperations.SEND,
                 Map.of("what", "disk:" + copy.disk(), "to", copy.to())),

@@ -111,7 +111,6 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
             // These depend on the machine that runs the test.
             .replaceAll("(?m)^.* has no systemd timer.*\n", "")
-            .replaceAll("--sender [\\w-]+", "--sender " + VM_HOST)
             .replaceAll("(?m)^note: .* is nearly full.*\n  cure: .*\n", "")
             .replaceAll("(?m)^.* is nearly full.*\n", ""));
   }
