@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -68,6 +69,51 @@ class OfflineVmRevertCrashTest {
     Files.setLastModifiedTime(files[1], FileTime.fromMillis(2_000_000_000_000L));
 
     assertThat(DISKS).allSatisfy(disk -> assertThat(bed.read(disk, 0)).isEqualTo(content));
+  }
+
+  @Test
+  void aWriteToOneDiskRollsBothBack() throws IOException {
+    crashInRevert("p", 3, "drop");
+    try (FakeVm vm = startVm(files[1])) {
+      vm.write("vda", 0, 9, BLOCK);
+    }
+
+    assertThat(bed.read("a", 0)).isEqualTo(2);
+    assertThat(bed.read("b", 0)).isEqualTo(9);
+  }
+
+  @Test
+  void theRecoveryOfOneDiskIncludesTheOther() throws IOException {
+    crashInRevert("p", 3, "drop");
+
+    bed.varve.disks().path(at("a"));
+
+    assertThat(files[1]).doesNotExist();
+  }
+
+  /// Once the intent is gone, nothing could correct the definition.
+  @ParameterizedTest
+  @CsvSource({"snapshot", "revert"})
+  void theDefinitionIsUpdatedBeforeTheCommit(String operation) throws IOException {
+    bed = new TestBed(root).withPool().withDisk("a", BLOCK).withDisk("b", BLOCK);
+    try (FakeVm vm = startVm(paths()).persistent()) {
+      bed.varve.vms().add("shop", vm.address());
+      vm.shutDown();
+      bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
+
+      bed.diesBefore(
+          "commit",
+          varve -> {
+            if (operation.equals("revert")) {
+              varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
+            } else {
+              varve.vms().snapshot("shop", "two", VmSnapshotSpec.PLAIN);
+            }
+          });
+
+      List<Path> defined = List.of(vm.definedFile("vda"), vm.definedFile("vdb"));
+      assertThat(defined).containsExactly(paths());
+    }
   }
 
   @ParameterizedTest

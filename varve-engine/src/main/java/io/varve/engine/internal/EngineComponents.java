@@ -189,7 +189,7 @@ public record EngineComponents(
     Reaper reaper = new Reaper(context, remove, retire, queue);
     VmReaders readers = new VmReaders(context, connector, sessions);
     ReclaimJob reclaim = new ReclaimJob(context, spaces, readers);
-    TakeSnapshot takeSnapshot = new TakeSnapshot(context, journal);
+    TakeSnapshot takeSnapshot = new TakeSnapshot(context, journal, definitions);
     TakeLiveSnapshot takeLive = new TakeLiveSnapshot(context, journal, takeSnapshot, connector);
     ActiveLayerSwitch activeLayers =
         new ActiveLayerSwitch(
@@ -200,7 +200,7 @@ public record EngineComponents(
             (writer, disk, name) ->
                 takeLive.takeOne(
                     writer, LiveDisk.of(context, writer, disk), name, true, PendingRemark.NONE));
-    RevertDisk revert = new RevertDisk(context, journal);
+    RevertDisk revert = new RevertDisk(context, journal, definitions);
     RevertInside revertInside = new RevertInside(context, journal);
     RestartLater later = new RestartLater(context, journal, connector);
     EngineComponents parts =

@@ -43,7 +43,7 @@ public interface GuestControl {
   }
 
   /// Asks the guest to power off, and does not wait.
-  default void shutDown() throws VmException {
+  default void requestShutdown() throws VmException {
     throw notReached();
   }
 

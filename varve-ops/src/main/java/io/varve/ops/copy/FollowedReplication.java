@@ -8,10 +8,12 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.view.ReplicationLapse;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
@@ -60,6 +62,7 @@ public final class FollowedReplication {
         events.accept(each.to(), failure(each.what(), each.to(), each.problem(), cure(each)));
       }
       if (!each.disks().isEmpty()) {
+        reportUncoveredDisks(context, each, events);
         byRights.computeIfAbsent(each.pools(), _ -> new ArrayList<>()).add(each);
       }
     }
@@ -67,6 +70,26 @@ public final class FollowedReplication {
     Set<Pair> sent = new HashSet<>();
     for (Map.Entry<Set<String>, List<Copies.Followed>> each : byRights.entrySet()) {
       send(context, context.varve(each.getKey()).copies(), each.getValue(), sent, events);
+    }
+  }
+
+  private static void reportUncoveredDisks(
+      OperationContext context, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
+    if (followed.what().startsWith("vm:") && followed.problem() == null) {
+      String vm = followed.what().substring("vm:".length());
+      for (String device :
+          UncoveredDisks.of(context, VmRollbacks.of(context.varve()).inspect(vm))) {
+        events.accept(
+            followed.to(),
+            new UpkeepEvent(
+                Kind.FAILED,
+                "VM " + vm,
+                List.of(),
+                UncoveredDisks.problem(device),
+                UncoveredDisks.cure(vm, device),
+                0,
+                List.of()));
+      }
     }
   }
 

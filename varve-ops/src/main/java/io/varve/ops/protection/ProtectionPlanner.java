@@ -17,10 +17,13 @@ import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
@@ -28,6 +31,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.SnapshotHooks;
+import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
@@ -66,6 +70,9 @@ final class ProtectionPlanner {
 
   ProtectionPlan plan() throws IOException {
     VmView known = registered(request.vm());
+    if (known != null) {
+      requireUnambiguous(known);
+    }
     String domain = known == null ? request.vm() : domain(known);
     AdoptVm adopt = null;
     RelocationReport adoption = null;
@@ -92,14 +99,15 @@ final class ProtectionPlanner {
       adopt(plan, adopt, adoption, known == null);
     } else if (known != null) {
       leftOut(plan, VmResults.excluded(known.excluded()));
+      exclude(plan, known, request.to().isEmpty() ? current.to() : request.to());
     }
     requireDisks(plan.vm(), known);
 
     schedule(plan, current, known, adoption);
-    scrub(plan);
+    scrub(plan, current);
     timer(plan);
     plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
-    new ReplicaSteps(context, plan, pools()).add(request.to(), current.to());
+    new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
     bootTest(plan, current);
     return plan;
   }
@@ -142,6 +150,50 @@ final class ProtectionPlanner {
           plan.notes.addAll(RelocateHandlers.adopt(adopt, context).notes());
           return none ? "already in a pool" : "adopted " + moved;
         });
+  }
+
+  /// Without an adoption, each disk that the replica would lack needs a decision.
+  private void exclude(ProtectionPlan plan, VmView vm, List<String> destinations) {
+    for (String device : request.exclude()) {
+      if (vm.excluded().stream().noneMatch(disk -> disk.device().equals(device))) {
+        throw ApiException.usage(
+            "`exclude`: VM '%s' has no disk %s outside the pools".formatted(vm.name(), device),
+            "list its disks: varve vm show " + vm.name());
+      }
+    }
+    if (!request.exclude().isEmpty()) {
+      String text = "leave out " + String.join(", ", request.exclude());
+      plan.require(
+          ProtectionPart.DISKS,
+          text,
+          () -> {
+            UncoveredDisks.exclude(context, vm.name(), request.exclude());
+            return text;
+          });
+    }
+    for (String device : UncoveredDisks.notExcluded(context, vm)) {
+      if (!request.exclude().contains(device)
+          && !destinations.isEmpty()
+          && !destinations.equals(ReplicaSteps.NONE)) {
+        throw ProtectionPlan.failure(
+            "VM '%s': %s".formatted(vm.name(), UncoveredDisks.problem(device)),
+            UncoveredDisks.cure(vm.name(), device));
+      }
+    }
+  }
+
+  /// A domain may have been renamed in libvirt, and another one created under its name.
+  private void requireUnambiguous(VmView vm) {
+    if (VmAddresses.isLibvirt(vm.address()) && vm.problem() == null) {
+      for (String other : Hypervisors.of(varve).unregistered()) {
+        if (other.equals(VmAddresses.LIBVIRT + vm.name()) || other.endsWith("#" + vm.name())) {
+          throw ProtectionPlan.failure(
+              "'%s' is the name of a registered VM, and of a different libvirt domain"
+                  .formatted(vm.name()),
+              "Rename the registered one: varve vm rename %s NEW-NAME".formatted(vm.name()));
+        }
+      }
+    }
   }
 
   private static void leftOut(ProtectionPlan plan, List<ExcludedDisk> excluded) {
@@ -200,6 +252,9 @@ final class ProtectionPlanner {
               + own.subject().name());
     }
     boolean same = before != null && before.keep().equals(keep);
+    if (!same && before != null) {
+      plan.notes.add("scheduled snapshots that the new rule does not keep are deleted");
+    }
     if (!same) {
       new LayerBudget(context, plan.vm(), keep).require(known, request.vm(), adoption);
     }
@@ -229,8 +284,16 @@ final class ProtectionPlanner {
     }
   }
 
-  private void scrub(ProtectionPlan plan) {
-    for (String pool : pools()) {
+  /// Covers the destinations on this host too. A backup host has its own scrub.
+  private void scrub(ProtectionPlan plan, CurrentProtection current) {
+    List<String> destinations = request.to().isEmpty() ? current.to() : request.to();
+    for (PoolView view : varve.pools().list()) {
+      String pool = view.name();
+      if (view.kind() != PoolKind.VIRTUAL
+          || view.problem() != null
+          || !(pools().contains(pool) || destinations.contains(pool))) {
+        continue;
+      }
       if (Integrity.of(varve).status(pool).schedule() == null) {
         String text = "verify the checksums of pool %s every %s".formatted(pool, SCRUB_INTERVAL);
         plan.attempt(

@@ -27,8 +27,8 @@ import java.util.Set;
 /// Checks the destinations of a VM's replicas, and plans their transfers.
 ///
 /// @param pools those of the VM's disks
-record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> pools) {
-  private static final List<String> NONE = List.of("none");
+record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> pools, int disks) {
+  static final List<String> NONE = List.of("none");
 
   /// @param requested empty to keep the current destinations
   void add(List<String> requested, List<String> current) throws IOException {
@@ -80,7 +80,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
   /// Connects as upkeep will, without a terminal for a password.
   private void check(Destination to) throws IOException {
     ReplicaLinks.authorized(to, context);
-    if (to.disk() != null || (to.host() == null && pools.contains(to.pool()))) {
+    if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {
       throw ApiException.usage(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
           "write POOL, HOST:POOL or USER@HOST:POOL");
@@ -114,6 +114,8 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
 
   private String send(String to) throws IOException {
     String what = CurrentProtection.subject(plan.vm());
+    // First, so that upkeep completes a transfer that is interrupted, and reports one that fails.
+    context.varve().copies().follow(what, to, true);
     Transfers result = CopyHandlers.send(new SendDisks(what, to, true, true, null, false), context);
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {

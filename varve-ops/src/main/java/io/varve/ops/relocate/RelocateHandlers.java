@@ -21,9 +21,12 @@ import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 
 /// The handlers of [RelocateOperations].
 public final class RelocateHandlers {
@@ -36,7 +39,8 @@ public final class RelocateHandlers {
     handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
   }
 
-  public static RelocationReport adopt(AdoptVm request, OperationContext context) {
+  public static RelocationReport adopt(AdoptVm request, OperationContext context)
+      throws IOException {
     VmAdoptSpec spec =
         new VmAdoptSpec(
             VmAddresses.LIBVIRT + request.domain(),
@@ -45,7 +49,11 @@ public final class RelocateHandlers {
             request.exclude(),
             request.copy(),
             request.dryRun());
-    return report(context.varve().relocations().adopt(spec));
+    Relocation adopted = context.varve().relocations().adopt(spec);
+    if (adopted.done()) {
+      UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), request.exclude());
+    }
+    return report(adopted);
   }
 
   private static String pool(AdoptVm request, OperationContext context) {

@@ -25,6 +25,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;
+import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.LowSpaceCheck;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -199,21 +200,13 @@ final class Attention {
       String cure = Objects.requireNonNullElse(vm.cure(), "See: varve vm show " + vm.name());
       add(AttentionKind.VM_PROBLEM, SubjectKind.VM, vm.name(), vm.problem(), Fixes.manual(cure));
     }
-    // This is advice, because a disk may have been left out on purpose.
-    if (inventory.promises().of(vm.name(), VmResults.disksInPools(vm)).keep() != null) {
-      vm.excluded().stream()
-          .filter(disk -> disk.writable())
-          .forEach(disk ->
-              items.add(
-                  new AttentionItem(
-                      AttentionKind.VM_PROBLEM,
-                      SubjectKind.VM,
-                      vm.name(),
-                      "its snapshots leave out " + disk.label(),
-                      Fixes.manual(
-                          "If it is a disk file, move it into a pool: varve vm protect %s --pool POOL"
-                              .formatted(vm.name())),
-                      false)));
+    for (String device : UncoveredDisks.of(context, vm)) {
+      add(
+          AttentionKind.VM_PROBLEM,
+          SubjectKind.VM,
+          vm.name(),
+          UncoveredDisks.problem(device),
+          Fixes.manual(UncoveredDisks.cure(vm.name(), device)));
     }
   }
 

@@ -142,8 +142,8 @@ public final class LapsedPromises {
 
   private void replica(CopyView copy) {
     Instant last = copy.last();
-    if (copy.problem() == null
-        && (copy.behind() == 0 || last == null || !isOlder(last, REPLICA_AGE))) {
+    boolean old = last == null ? copy.following() : isOlder(last, REPLICA_AGE);
+    if (copy.problem() == null && (copy.behind() == 0 || !old)) {
       return;
     }
     items.add(

@@ -132,6 +132,7 @@ class ProtectionTest {
         .containsExactly(
             ProtectionPart.SCHEDULE,
             ProtectionPart.SCRUB,
+            ProtectionPart.SCRUB,
             ProtectionPart.SNAPSHOT,
             ProtectionPart.REPLICA);
     assertThat(OpsBed.refusal(() -> protect("7d", "missing"))).contains("pool-not-found");
@@ -202,6 +203,39 @@ class ProtectionTest {
     upkeep();
     assertThat(status().ok()).isTrue();
     assertThat(lapsed()).isEmpty();
+  }
+
+  @Test
+  void aNewDiskOutsideThePoolsFailsUntilItIsExcluded() throws IOException {
+    protect("7d", "usb");
+    libvirt.find("shop").files.put("vdc", Files.write(folder.resolve("new.img"), new byte[512]));
+
+    assertThat(status().ok()).isFalse();
+    assertThat(bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).ok()).isFalse();
+    assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
+
+    bed.call(
+        ProtectionOperations.PROTECT,
+        new ProtectVm("shop", null, List.of(), null, null, null, List.of("vdc"), false));
+    upkeep();
+    assertThat(status().ok()).isTrue();
+  }
+
+  @Test
+  void aReplicaThatWasNeverCompletedIsNotOk() {
+    protect("7d");
+    bed.varve().copies().follow("vm:shop", "usb", true);
+
+    assertThat(status().ok()).isFalse();
+    upkeep();
+    assertThat(status().ok()).isTrue();
+  }
+
+  @Test
+  void aNameOfTwoVmsIsRefused() {
+    libvirt.define("shop", null);
+
+    assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
   }
 
   @Test

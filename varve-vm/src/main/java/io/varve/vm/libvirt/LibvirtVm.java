@@ -257,7 +257,7 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public void shutDown() throws VmException {
+  public void requestShutdown() throws VmException {
     order(domain.calls()::shutdown);
   }
 

@@ -340,6 +340,28 @@ public final class Journal {
           e);
     }
     localIntents.forget(row.id());
+    Intent intent = Intent.of(row);
+    if (operation.recoversAllDisks()
+        && intent.args().textOrNull("group") != null
+        && !Fence.isPoolHeld(site)) {
+      for (IntentGroup.Left other : new IntentGroup(context, intent).left()) {
+        recoverUnlessLocked(other);
+      }
+    }
+  }
+
+  /// Whoever holds the lock recovers the disk first, and so does this caller if it holds it.
+  private void recoverUnlessLocked(IntentGroup.Left disk) {
+    try {
+      disk.site().requirePresent();
+      try (PoolLocks.Held held = context.locks().tryExclusive(disk.site(), disk.row().family())) {
+        if (held != null) {
+          recover(disk.site(), disk.row());
+        }
+      }
+    } catch (IOException | VarveException e) {
+      context.warn("another disk of '%s' is not recovered yet".formatted(disk.row().verb()), e);
+    }
   }
 
   public boolean hasIntents(PoolSite site, UUID family) {

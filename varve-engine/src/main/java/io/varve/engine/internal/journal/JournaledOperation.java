@@ -27,6 +27,12 @@ public interface JournaledOperation {
     return false;
   }
 
+  /// True if the recovery of one disk is followed by that of the operation's other disks, so that a
+  /// VM cannot start with only some of them changed.
+  default boolean recoversAllDisks() {
+    return false;
+  }
+
   /// True if recovery waits for a command that names its `disk` or `vm`.
   default boolean waitsForItsOwn() {
     return false;

@@ -46,6 +46,11 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
     }
 
     @Override
+    public boolean recoversAllDisks() {
+      return operation.recoversAllDisks();
+    }
+
+    @Override
     public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
       operation.recover(site, intent, crashed);
     }

@@ -147,6 +147,39 @@ public final class Definitions {
     followAll(List.of(before == null ? disk : before));
   }
 
+  /// Points the stopped VMs of a disk from one of its layers to another, before the metadata
+  /// records that. After a crash, nothing but the operation's intent could tell which disk a
+  /// deleted layer belonged to. A failure is only a warning, because [#follow] repeats the update
+  /// and reports it.
+  public void replace(PoolSite site, UUID disk, UUID from, UUID to) throws IOException {
+    Path old = site.file(PoolSite.fileName(from));
+    Path next = site.file(PoolSite.fileName(to));
+    for (VmRegistry.Entry entry :
+        Files.exists(next) ? connector.registry().all() : List.<VmRegistry.Entry>of()) {
+      try {
+        if ((entry.hasDefinition() || !entry.isServed()) && connector.registry().had(entry, disk)) {
+          visit(
+              entry,
+              List.of(),
+              vm -> {
+                List<NewLayer> layers =
+                    vm.vm().references().stream()
+                        .map(DiskReference::disk)
+                        .filter(device -> device.file().equals(old))
+                        .map(device -> new NewLayer(device, next, to))
+                        .distinct()
+                        .toList();
+                if (!layers.isEmpty()) {
+                  vm.vm().moved(layers);
+                }
+              });
+        }
+      } catch (BusyException e) {
+        context.warn("VM '" + entry.name() + "' is not updated yet", e);
+      }
+    }
+  }
+
   private void followAll(List<Resolver.Found> moved) throws IOException {
     List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : connector.registry().all();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);

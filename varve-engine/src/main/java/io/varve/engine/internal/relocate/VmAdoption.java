@@ -151,7 +151,7 @@ final class VmAdoption {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "another VM is registered as '%s'".formatted(name),
-          "Choose another name with --name.");
+          "Choose another name: varve vm adopt DOMAIN --name NAME.");
     }
     return name;
   }

@@ -100,7 +100,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       requireDefined(vm);
       try (Runner guest = connector.connectGuest(vm)) {
         if (guest.vm().state() != VmState.OFF) {
-          guest.vm().shutDown();
+          guest.vm().requestShutdown();
         }
       }
       for (Duration left = timeout; state(vm) != VmState.OFF; left = left.minus(POLL)) {

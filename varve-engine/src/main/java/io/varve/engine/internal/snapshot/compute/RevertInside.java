@@ -4,6 +4,7 @@ package io.varve.engine.internal.snapshot.compute;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.PartialRevert;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.NewImage;
@@ -70,13 +71,23 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
   }
 
   @Override
+  public boolean recoversAllDisks() {
+    return true;
+  }
+
+  @Override
   protected void list(Steps steps, Reverted it) {
     Path file = steps.site().file(it.file);
     steps
         .onRollback(null, () -> ReturnFiles.undo(steps.args()))
-        .commitPoint(() ->
-            steps.group().goesForward(RevertInside::anyHasChanged)
-                && ImageReturn.of(file, steps.args()) != ImageReturn.WORKED_WITH);
+        .commitPoint(() -> {
+          boolean forward = steps.group().goesForward(RevertInside::anyHasChanged);
+          boolean used = ImageReturn.of(file, steps.args()) == ImageReturn.WORKED_WITH;
+          if (used && it.stamp != null) {
+            PartialRevert.warn(context, it.disk);
+          }
+          return forward && !used;
+        });
     if (steps.crashed()) {
       steps.step(null, () -> OfflineComputeSnapshot.repair(file));
     }

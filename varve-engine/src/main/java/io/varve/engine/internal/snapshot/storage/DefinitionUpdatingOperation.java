@@ -30,6 +30,11 @@ public record DefinitionUpdatingOperation(
   }
 
   @Override
+  public boolean recoversAllDisks() {
+    return operation.recoversAllDisks();
+  }
+
+  @Override
   public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
     UUID id = intent.args().id("disk");
     DiskRow before = disk(id);

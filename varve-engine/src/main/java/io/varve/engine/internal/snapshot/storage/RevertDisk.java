@@ -9,8 +9,10 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.PartialRevert;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.open.OldLayer;
@@ -66,8 +68,16 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       long when,
       @Nullable String stamp) {}
 
-  public RevertDisk(Context context, Journal journal) {
+  private final Definitions definitions;
+
+  public RevertDisk(Context context, Journal journal, Definitions definitions) {
     super("snapshot-revert", Reverted.class, context, journal);
+    this.definitions = definitions;
+  }
+
+  @Override
+  public boolean recoversAllDisks() {
+    return true;
   }
 
   /// Reverts one disk. The caller holds the family's lock, and `keepAs` is an unused name.
@@ -186,16 +196,30 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       return true;
     }
     LiveGroup group = new LiveGroup(context, steps);
-    return group.switched(() -> {
-      for (IntentGroup.Left each : group.left()) {
-        UUID next = each.args().id("next");
-        if (!LayerFiles.isLayer(each.site().file(PoolSite.fileName(next)), next)
-            || mayHaveBeenWritten(each.site(), each.args())) {
-          return false;
-        }
-      }
-      return true;
-    });
+    Steps.Condition complete =
+        () -> {
+          for (IntentGroup.Left each : group.left()) {
+            UUID next = each.args().id("next");
+            if (!LayerFiles.isLayer(each.site().file(PoolSite.fileName(next)), next)
+                || mayHaveBeenWritten(each.site(), each.args())) {
+              return false;
+            }
+          }
+          return true;
+        };
+    if (steps.crashed() && group.switched(complete)) {
+      group.reconsider(complete);
+    }
+    return group.switched(complete);
+  }
+
+  /// In a group, this happens only after another disk has been reverted.
+  private boolean staysOnOldLayer(Steps steps, Reverted it) throws IOException {
+    boolean written = mayHaveBeenWritten(steps.site(), steps.args());
+    if (written && steps.args().textOrNull("group") != null) {
+      PartialRevert.warn(context, it.disk);
+    }
+    return written;
   }
 
   /// Refuses if the old layer is in use, or contains compute snapshots that would be lost. A
@@ -238,7 +262,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// Adds the steps that follow the switch to the new layer.
-  Steps end(Steps steps, Reverted it) {
+  Steps end(Steps steps, Reverted it, Steps.Work beforeCommit) {
     UUID old = it.old;
     if (old != null && it.keep == null) {
       steps.step(null, () -> setAsideIfDestroyed(steps.site(), steps.file(old)));
@@ -246,6 +270,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     } else if (old != null) {
       steps.step("keep", () -> keep(steps.file(old), old, it));
     }
+    steps.step(null, beforeCommit);
     steps.commit(() -> {
       long size = NewImage.of(steps.file(it.next)).size();
       return tx -> commit(tx, it, size);
@@ -330,15 +355,23 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
             () -> {
               if (it.old != null && steps.exists(it.old) && !isDestroyed(steps.file(it.old))) {
                 OldLayer.thaw(steps.file(it.old), it.old);
+                definitions.replace(steps.site(), it.disk, it.next, it.old);
               }
             })
         .commitPoint(() ->
             // Evaluated first, because it also records the decision for the other disks.
             canCompleteAll(steps)
                 && LayerFiles.isLayer(steps.file(it.next), it.next)
-                && !mayHaveBeenWritten(steps.site(), steps.args()))
+                && !staysOnOldLayer(steps, it))
         .step("return", () -> finishVmFiles(steps));
-    end(steps, it);
+    end(
+        steps,
+        it,
+        () -> {
+          if (it.old != null) {
+            definitions.replace(steps.site(), it.disk, it.old, it.next);
+          }
+        });
   }
 
   private void rollBackVmFiles(Steps steps) throws IOException {

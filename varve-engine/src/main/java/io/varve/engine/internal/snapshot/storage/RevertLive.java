@@ -219,7 +219,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       steps.step(null, () -> completeRestart(group, steps, it));
     }
     steps.step(null, () -> group.completeState(it.state));
-    offline.end(steps, it.toOffline());
+    offline.end(steps, it.toOffline(), () -> {});
   }
 
   private boolean happened(LiveGroup group, boolean crashed) throws IOException {

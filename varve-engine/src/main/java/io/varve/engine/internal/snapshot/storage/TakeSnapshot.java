@@ -11,6 +11,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.open.OldLayer;
@@ -74,8 +75,11 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
     }
   }
 
-  public TakeSnapshot(Context context, Journal journal) {
+  private final Definitions definitions;
+
+  public TakeSnapshot(Context context, Journal journal, Definitions definitions) {
     super("snapshot-create", Taken.class, context, journal);
+    this.definitions = definitions;
   }
 
   /// A disk whose active layer is open and locked against other writers.
@@ -210,6 +214,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
         .onRollback(null, () -> new LiveGroup(context, steps).discardState(it.state))
         .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
         .onRollback("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
+        .onRollback(null, () -> definitions.replace(steps.site(), it.disk, it.next, it.layer))
         .onRollback("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
         .commitPoint(() ->
             it.group == null ? isIntact(steps.site(), it.layer, it.snapshot) : areTaken(steps, it));
@@ -218,6 +223,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
       steps.step(null, () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it::label));
     }
     steps.step(null, () -> new LiveGroup(context, steps).completeState(it.state));
+    steps.step(null, () -> definitions.replace(steps.site(), it.disk, it.layer, it.next));
     end(steps, it, () -> NewImage.of(steps.file(it.next)).size());
   }
 
