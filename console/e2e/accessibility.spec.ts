@@ -9,7 +9,11 @@ async function findings(page: Page): Promise<string[]> {
   const { violations } = await page.evaluate<axe.AxeResults>("axe.run()");
   const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+  const hidden = await page
+    .getByRole("navigation")
+    .evaluateAll((all) => all.filter((each) => each.scrollWidth > each.clientWidth).length);
   return [
+    ...(hidden > 0 ? ["a navigation has links that do not fit"] : []),
     ...serious.flatMap(({ id, nodes }) =>
       nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`),
     ),
@@ -33,7 +37,7 @@ for (const [colorScheme, width] of [
       expect.soft(await findings(page), name).toEqual([]);
     }
     await page.goto(`${demo.origin}/vms/shop?select=midday`);
-    for (const action of ["Take snapshot", "Revert", "Delete"]) {
+    for (const action of ["Take snapshot", "Protect", "Revert", "Delete"]) {
       await button(page, action).click();
       await expect(page.getByRole("dialog").locator("button[type=submit]")).toBeEnabled();
       expect.soft(await findings(page), action).toEqual([]);

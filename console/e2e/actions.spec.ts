@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, type Site, snapshot, submit, test } from "./site";
+import { button, choose, type Site, snapshot, submit, test } from "./site";
 
 /** The numbers that the demo's guest has written to its disk and then printed. */
 function counted(site: Site): number[] {
@@ -115,6 +115,14 @@ test("holds, renames and describes by keyboard, and shows text as text", async (
   await page.reload();
   await expect(snapshot(page, "second")).toBeChecked();
   expect(await demo.site.varve("snapshot", "show", "runner-001@second")).toContain("evidence");
+
+  await button(page, "Describe").click();
+  await page.getByLabel("Description").fill("before the trial");
+  await submit(page);
+  await expect(page.getByText("before the trial")).toBeVisible();
+  await button(page, "Release").click();
+  await submit(page);
+  await expect(button(page, "Hold")).toBeVisible();
 });
 
 test("downloads a file and a folder from a snapshot", async ({ admin: page, demo }) => {
@@ -189,13 +197,19 @@ test("schedules, replicates, deletes a disk and controls a job", async ({ admin:
   await expect(page.getByRole("img", { name: /^Keeps 3 snapshots/ })).toBeVisible();
   await submit(page);
   await button(page, "Replicate").click();
-  await page.getByLabel("Destination").fill("backup");
+  await page.getByLabel("Destination").selectOption("backup");
   await submit(page);
   expect(await demo.site.varve("schedule", "list", "-H")).toContain("runner-002");
   expect(await demo.site.varve("disk", "list", "backup", "-H")).toContain("runner-002");
 
+  await page.goto(`${demo.origin}/settings/schedules`);
+  const schedule = page.getByRole("listitem").filter({ hasText: "runner-002" });
+  await button(schedule, "Remove").click();
+  await submit(page);
+  await expect(schedule).toBeHidden();
+
   await page.goto(`${demo.origin}/disks/main/runner-003`);
-  await button(page, "Delete disk").click();
+  await choose(page, "Delete disk");
   await submit(page);
   await page
     .getByRole("region", { name: "Deleted disks" })
@@ -209,6 +223,6 @@ test("schedules, replicates, deletes a disk and controls a job", async ({ admin:
   await work.getByRole("button", { name: "Pause" }).click();
   await expect(work.getByText("paused", { exact: true })).toBeVisible();
   await work.getByRole("button", { name: "Cancel" }).click();
-  await expect(work).toContainText("Nothing is running");
+  await expect(work).toContainText("No action or job is running");
   await expect(page.getByRole("row", { name: /Cancel job/ })).toContainText("succeeded");
 });

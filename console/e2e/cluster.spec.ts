@@ -4,7 +4,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, Site, submit, test } from "./site";
+import { Libvirt } from "./libvirt";
+import { button, choose, notices, Site, submit, test } from "./site";
 
 /** A loopback address of the test's own, and a port that is free on it. */
 async function endpoint(host: number): Promise<string[]> {
@@ -16,17 +17,24 @@ async function endpoint(host: number): Promise<string[]> {
   return ["--address", address, "--port", `${port}`];
 }
 
-function startHost(site: Site, name: string): Promise<string> {
+function startHost(site: Site, name: string, libvirt: Libvirt): Promise<string> {
+  site.environment.LIBVIRT_DEFAULT_URI = libvirt.uri;
   mkdirSync(site.home);
   writeFileSync(join(site.home, "host-name"), name);
   return site.start("console", "--home", site.home);
 }
 
-test("adds a host, puts it into maintenance, and shows its failure", async ({ page, site }) => {
+test("adds a host, migrates a VM to it, and takes it over when it fails", async ({
+  page,
+  site,
+}) => {
+  test.slow();
   const second = new Site();
-  const [url] = await Promise.all([startHost(site, "h1"), startHost(second, "h2")]);
-  await site.varve("cluster", "create", ...(await endpoint(1)));
+  const [here, there] = [new Libvirt(), new Libvirt()];
   try {
+    await Promise.all([here.start(), there.start()]);
+    const [url] = await Promise.all([startHost(site, "h1", here), startHost(second, "h2", there)]);
+    await site.varve("cluster", "create", ...(await endpoint(1)));
     await page.goto(url);
     await page.getByRole("link", { name: "Cluster" }).click();
     await expect(page.getByText("has a quorum")).toBeVisible();
@@ -42,13 +50,32 @@ test("adds a host, puts it into maintenance, and shows its failure", async ({ pa
     await row.getByRole("button", { name: "End maintenance" }).click();
     await expect(row.getByText("maintenance", { exact: true })).toHaveCount(0);
 
+    const pool = await here.directory("pool");
+    await site.varve("pool", "create", "main", pool, "--shared");
+    await site.varve("disk", "import", "main/web", await here.image("web"));
+    await here.give(pool);
+    const domain = await here.define("web", await site.varve("disk", "path", "web"));
+    await site.varve("vm", "add", "web", `libvirt:${domain}`);
+    await page.goto(new URL("/vms/web", url).href);
+    await button(page, "Start").click();
+    await expect(button(page, "Stop")).toBeVisible();
+    await choose(page, "Migrate");
+    await submit(page);
+    await expect(notices(page)).toContainText("web now runs on h2.");
+    expect(await there.virsh("domstate", "web")).toBe("running");
+
+    await page.getByRole("link", { name: "Cluster" }).click();
     await second.stop("SIGKILL");
+    await there.kill();
     await expect(row.getByText("down", { exact: true })).toBeVisible();
     await row.getByRole("button", { name: "Take over" }).click();
     await expect(page.getByRole("dialog")).toContainText("varve host takeover h2 --restart");
+    await submit(page);
   } finally {
     await second.remove();
+    await there.remove();
+    await here.kill();
     // Stops the etcd.
-    await site.varve("cluster", "leave", "--force");
+    await site.varve("cluster", "leave", "--force").finally(() => here.remove());
   }
 });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
-import { button, snapshot, submit, test } from "./site";
+import { button, choose, snapshot, submit, test } from "./site";
 
 const CSRF = { "X-Varve-Console": "1" };
 
@@ -14,7 +14,7 @@ async function logIn(page: Page, url: string, token: string) {
 test("an empty site leads to a first disk, and reports a lost server", async ({ page, site }) => {
   const url = await site.start("console", "--home", site.home);
   await page.goto(url);
-  await expect(button(page, "Add VM")).toHaveAccessibleDescription("Create a pool first.");
+  await expect(button(page, "Protect a VM")).toHaveAccessibleDescription("Create a pool first.");
   await button(page, "Create pool").click();
   await page.getByLabel("Directory", { exact: false }).first().fill("relative");
   await page.keyboard.press("Enter");
@@ -23,7 +23,7 @@ test("an empty site leads to a first disk, and reports a lost server", async ({ 
   await button(page, "Create pool").click();
   await page.getByLabel("Directory", { exact: false }).first().fill(join(site.folder, "pool"));
   await submit(page);
-  await button(page, "Create disk").click();
+  await choose(page, "Create a disk");
   await page.getByLabel("Name").fill("first");
   await submit(page);
   await expect(page.getByRole("link", { name: "main/first" })).toBeVisible();

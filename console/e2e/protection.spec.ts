@@ -2,7 +2,7 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, submit, test } from "./site";
+import { button, choose, notices, plan, submit, test } from "./site";
 
 function flipByte(layer: string) {
   const bytes = readFileSync(layer);
@@ -20,11 +20,10 @@ test("finds bit rot, repairs it from a replica, and moves the disk", async ({ pa
   await site.varve("disk", "write", "web", "0", "--pattern", "0x41", "--length", "64K");
   const layer = await site.varve("disk", "path", "web");
   await site.varve("snapshot", "create", "web@good");
-  await site.varve("disk", "send", "main/web", "usb");
+  await site.varve("replica", "send", "main/web", "usb");
   await site.varve("scrub", "main");
   flipByte(layer);
   await page.goto(await site.start("console", "--home", site.home));
-  const notices = page.getByRole("status", { name: "Notifications" });
 
   await page.getByRole("link", { name: "Protection" }).click();
   await button(page, "Scrub main").click();
@@ -32,19 +31,17 @@ test("finds bit rot, repairs it from a replica, and moves the disk", async ({ pa
   await expect(page.getByRole("region", { name: "Checksums" })).toContainText("web@good");
   await button(page, "Repair").click();
   await submit(page);
-  await expect(notices).toContainText("1 repaired, 0 damaged");
+  await expect(notices(page)).toContainText("1 repaired, 0 damaged");
   expect(await site.varve("disk", "read", "main/web@good", "0", "4")).toBe("AAAA");
 
   await page.goto(new URL("/settings/replication", page.url()).href);
-  await button(page, "Compare").click();
-  await expect(notices).toContainText("The replica in usb equals main/web@good");
+  await choose(page, "Compare");
+  await expect(notices(page)).toContainText("The replica in usb equals main/web@good");
 
   await page.getByRole("link", { name: "main/web" }).click();
-  await button(page, "Move").click();
+  await choose(page, "Move to another pool", "More actions for main/web");
   await page.getByLabel("Pool", { exact: true }).selectOption("fast");
-  await expect(page.getByRole("dialog").locator("button[type=submit]")).toBeDisabled();
-  await button(page, "Show the plan").click();
-  await expect(page.getByRole("dialog")).toContainText("main/web becomes fast/web");
+  await plan(page, "main/web becomes fast/web");
   await submit(page);
   await expect(page.getByRole("heading", { name: "fast/web", exact: true })).toBeVisible();
 
@@ -55,6 +52,9 @@ test("finds bit rot, repairs it from a replica, and moves the disk", async ({ pa
   await page.getByLabel("Command or URL").fill(`echo ran >${marker}`);
   await submit(page);
   await button(page, "Test").click();
-  await expect(notices).toContainText("The hook note succeeded");
+  await expect(notices(page)).toContainText("The hook note succeeded");
   expect(readFileSync(marker, "utf8")).toBe("ran\n");
+  await button(page, "Remove").click();
+  await submit(page);
+  await expect(page.getByText("No hooks")).toBeVisible();
 });

@@ -6,7 +6,12 @@ import { button, SCREENS, settled, test } from "./site";
 
 const ALL = "target/screenshots";
 const DOCS = "../docs/images";
-const IN_DOCS = ["tree-light-1280", "overview-light-1280", "map-dark-1280"];
+const IN_DOCS = [
+  "tree-light-1280",
+  "overview-light-1280",
+  "vm-protection-light-1280",
+  "map-dark-1280",
+];
 
 for (const colorScheme of ["light", "dark"] as const) {
   for (const width of [1280, 360]) {
@@ -41,11 +46,17 @@ for (const colorScheme of ["light", "dark"] as const) {
         await save(name, true);
       }
       await page.goto(`${demo.origin}/vms/shop?select=midday`);
-      for (const action of ["Revert", "Delete"]) {
+      for (const action of ["Protect", "Revert", "Delete"]) {
         await button(page, action).click();
         await save(action.toLowerCase(), false);
         await page.keyboard.press("Escape");
       }
+      await button(page, "More actions for shop").click();
+      await save("menu", false);
+      await page.goto(`${demo.origin}/protection`);
+      await button(page, "Restore backup/shop").click();
+      await expect(page.getByLabel("New name")).toHaveValue("shop-restored");
+      await save("restore", false);
     });
   }
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { test as base, expect, type Page } from "@playwright/test";
+import { test as base, expect, type Locator, type Page } from "@playwright/test";
 
 /** The launcher under test; dev/test-console sets it. */
 const VARVE = process.env.VARVE ?? "varve";
@@ -14,11 +14,16 @@ const VARVE = process.env.VARVE ?? "varve";
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), "varve-console-"));
   readonly home = join(this.folder, "home");
+  /** Added to the environment of the server. */
+  readonly environment: Record<string, string> = {};
   private server: ChildProcess | undefined;
 
   /** Starts a command that serves, and returns the first URL that it prints. */
   start(...words: string[]): Promise<string> {
-    const server = spawn(VARVE, words, { stdio: ["ignore", "pipe", "pipe"] });
+    const server = spawn(VARVE, words, {
+      stdio: ["ignore", "pipe", "pipe"],
+      env: { ...process.env, ...this.environment },
+    });
     this.server = server;
     let output = "";
     return new Promise((resolve, reject) => {
@@ -111,33 +116,52 @@ export const test = base.extend<{ site: Site; admin: Page }, { demo: Demo }>({
   },
 });
 
-export const button = (page: Page, name: string | RegExp) =>
-  page.getByRole("button", { name, exact: true });
+export const button = (parent: Page | Locator, name: string | RegExp) =>
+  parent.getByRole("button", { name, exact: true });
 
 export const snapshot = (page: Page, name: string) =>
   page.getByRole("checkbox", { name: `Select ${name}`, exact: true });
 
+export const dialog = (page: Page) => page.getByRole("dialog");
+
+export const notices = (page: Page) => page.getByRole("status", { name: "Notifications" });
+
+/** Starts an action from a menu. */
+export async function choose(page: Page, item: string, menu: string | RegExp = /^More /) {
+  await button(page, menu).click();
+  await page.getByRole("menuitem", { name: item }).click();
+}
+
+/** Asks the open dialog for its plan, which must contain the text. */
+export async function plan(page: Page, text: string) {
+  await button(page, "Show the plan").click();
+  await expect(dialog(page)).toContainText(text);
+}
+
 /** Submits the open dialog, and waits until its action has succeeded. */
 export async function submit(page: Page) {
-  const dialog = page.getByRole("dialog");
-  await dialog.locator("button[type=submit]").click();
+  const alerts = dialog(page).getByRole("alert");
+  const [earlier] = await alerts.elementHandles();
+  await dialog(page).locator("button[type=submit]").click();
+  await earlier?.waitForElementState("hidden");
   await expect(async () => {
-    const errors = await dialog.getByRole("alert").allTextContents();
-    expect(errors.length > 0 || !(await dialog.isVisible())).toBe(true);
+    expect((await alerts.count()) > 0 || !(await dialog(page).isVisible())).toBe(true);
   }).toPass();
-  expect(await dialog.getByRole("alert").allTextContents()).toEqual([]);
+  expect(await alerts.allTextContents()).toEqual([]);
 }
 
 /** Waits until the page has its data. */
 export async function settled(page: Page) {
   await expect(page.getByRole("heading", { level: 1 })).toBeVisible();
   await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
+  await expect(page.locator("[aria-busy=true], .updating")).toHaveCount(0);
 }
 
 /** Every screen of the demo, and something that shows it has loaded. */
 export const SCREENS: [name: string, path: string, text: string | RegExp][] = [
   ["overview", "/", "Forgotten snapshots"],
   ["tree", "/vms/shop?select=midday", "Deleting frees"],
+  ["vm-protection", "/vms/shop/protection", /^Keeps 7 snapshots/],
   ["map", "/vms/shop/map?state=midday&since=before-upgrade", /^Changed$/],
   ["files", "/disks/main/debian/files", "lost+found"],
   ["serving", "/disks/main/debian/serving", "IOPS limit"],

@@ -2,10 +2,12 @@
 import { Button, Table } from "@mantine/core";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
-import { sentence, timestamp } from "../format/units";
+import { message } from "../format/message";
+import { operationName } from "../format/operation";
+import { timestamp } from "../format/units";
 import { Card, DataTable, Tag, type Tone } from "../ui/page";
 import { useUrlState } from "../ui/state";
-import { Empty, Loaded, message } from "../ui/states";
+import { Empty, Loaded } from "../ui/states";
 
 type Entry = Schemas["AuditRecord"];
 
@@ -75,11 +77,7 @@ export function AuditLog() {
                     <time dateTime={record.time}>{timestamp(record.time)}</time>
                   </Table.Td>
                   <Table.Td>
-                    {sentence(record.operation === "keepUp" ? "upkeep" : record.operation).replace(
-                      /\bvm\b/i,
-                      "VM",
-                    )}{" "}
-                    <span className="name">{record.subject}</span>
+                    {operationName(record.operation)} <span className="name">{record.subject}</span>
                     <div className="muted small narrow-only">
                       {timestamp(record.time)}, {record.actor}
                     </div>

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { api, result } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { sentence } from "../format/units";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 
 type Action = "run" | "pause" | "resume" | "cancel";
@@ -12,7 +14,7 @@ async function control(job: string, action: Action) {
   const { jobs, warnings = [] } = await result(
     action === "cancel"
       ? api.DELETE("/jobs/{job}", { params })
-      : api.POST(`/jobs/{job}/${action}`, { params }),
+      : (action === "run" ? longApi : api).POST(`/jobs/{job}/${action}`, { params }),
   );
   return {
     text: jobs.map((each) => `The ${each.kind} of ${each.subject} is ${each.state}.`).join(" "),

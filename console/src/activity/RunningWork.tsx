@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Progress } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { type ReactNode, useEffect, useRef, useState } from "react";
 import { api, result, type Schemas } from "../api/client";
+import { isActive, operationsQuery } from "../api/operations";
+import { message } from "../format/message";
 import { sentence, size } from "../format/units";
-import { ActionButton } from "../ui/dialogs";
-import { perform } from "../ui/notices";
-import { Card, Tag, type Tone } from "../ui/page";
-import { Empty, Loaded, message } from "../ui/states";
+import { Card, type Tone } from "../ui/page";
+import { Empty, Loaded } from "../ui/states";
 import { JobButton } from "./JobButton";
+import { OperationRow } from "./OperationRow";
+import { Work } from "./Work";
 
 const POLL_MILLIS = 1000;
 const TONES: Partial<Record<Schemas["JobState"], Tone>> = {
@@ -18,50 +18,6 @@ const TONES: Partial<Record<Schemas["JobState"], Tone>> = {
   waiting: "warn",
   paused: "warn",
 };
-
-/** Bytes per second between the last two changes of `done`. */
-function useRate(done: number): number | undefined {
-  const last = useRef({ done, time: Date.now() });
-  const [rate, setRate] = useState<number>();
-  useEffect(() => {
-    const time = Date.now();
-    if (done > last.current.done)
-      setRate((1000 * (done - last.current.done)) / (time - last.current.time));
-    last.current = { done, time };
-  }, [done]);
-  return rate;
-}
-
-type WorkProps = {
-  title: string;
-  state: string;
-  tone: Tone | undefined;
-  done: number;
-  total: number | null;
-  notes: (string | null | false)[];
-  children: ReactNode;
-};
-
-function Work({ title, state, tone, done, total, notes, children }: WorkProps) {
-  const rate = useRate(done);
-  const amount = total ? `${size(done)} of ${size(total)}` : done > 0 && size(done);
-  return (
-    <li>
-      <div className="grow">
-        <span className="name">{title}</span> <Tag tone={tone}>{state}</Tag>
-        {total ? (
-          <Progress my={6} aria-label={`Progress of ${title}`} value={(100 * done) / total} />
-        ) : null}
-        <div className="muted small">
-          {[amount, state === "running" && rate && `${size(rate)}/s`, ...notes]
-            .filter(Boolean)
-            .join(" · ")}
-        </div>
-      </div>
-      {children}
-    </li>
-  );
-}
 
 function JobWork({ job }: { job: Schemas["Job"] }) {
   const notes = [
@@ -90,60 +46,36 @@ function JobWork({ job }: { job: Schemas["Job"] }) {
   );
 }
 
-function RequestWork({ request }: { request: Schemas["OperationStatus"] }) {
-  const [operation = "", ...names] = request.command;
-  async function cancel() {
-    await result(
-      api.DELETE("/operations/{operation}", { params: { path: { operation: request.id } } }),
-    );
-    return { text: "The operation stops at its next safe point." };
-  }
-  return (
-    <Work
-      title={`${sentence(operation)} ${names.join("/")}`}
-      state={request.state}
-      tone="good"
-      done={request.doneBytes}
-      total={request.totalBytes}
-      notes={[request.phase]}
-    >
-      <ActionButton onClick={() => perform(cancel)}>Cancel</ActionButton>
-    </Work>
-  );
-}
-
 export function RunningWork() {
-  const query = useQuery({
-    queryKey: ["work"],
+  const operations = useQuery({ ...operationsQuery, select: (all) => all.filter(isActive) });
+  const jobs = useQuery({
+    queryKey: ["jobs"],
     refetchInterval: POLL_MILLIS,
-    queryFn: async () => {
-      const [{ jobs }, requests] = await Promise.all([
-        result(api.GET("/jobs")),
-        result(api.GET("/operations")),
-      ]);
-      return {
-        jobs,
-        requests: requests.filter(({ state }) => state === "running" || state === "stopping"),
-      };
-    },
+    queryFn: async () => (await result(api.GET("/jobs"))).jobs,
   });
   return (
     <Card title="Running work">
-      <Loaded query={query}>
-        {({ jobs, requests }) =>
-          jobs.length + requests.length === 0 ? (
-            <Empty title="Nothing is running">Merges, flattens and long copies appear here.</Empty>
-          ) : (
-            <ul className="rows">
-              {requests.map((request) => (
-                <RequestWork key={request.id} request={request} />
-              ))}
-              {jobs.map((job) => (
-                <JobWork key={job.id} job={job} />
-              ))}
-            </ul>
-          )
-        }
+      <Loaded query={operations}>
+        {(running) => (
+          <Loaded query={jobs}>
+            {(unfinished) =>
+              running.length + unfinished.length === 0 ? (
+                <Empty title="No action or job is running">
+                  Work that a command or upkeep has started appears in the audit log.
+                </Empty>
+              ) : (
+                <ul className="rows">
+                  {running.map((each) => (
+                    <OperationRow key={each.id} operation={each} />
+                  ))}
+                  {unfinished.map((job) => (
+                    <JobWork key={job.id} job={job} />
+                  ))}
+                </ul>
+              )
+            }
+          </Loaded>
+        )}
       </Loaded>
     </Card>
   );

@@ -27,6 +27,7 @@ type Outcome<T> = { data?: T; error?: Schemas["Problem"]; response: Response };
 /** The body of a successful response. Throws an ApiError otherwise. */
 export async function result<T>(request: Promise<Outcome<T>>): Promise<T> {
   const { data, error, response } = await request.catch((cause: Error) => {
+    if (cause instanceof ApiError) throw cause;
     throw new ApiError(
       `The server did not answer (${cause.message}).`,
       0,
@@ -34,10 +35,11 @@ export async function result<T>(request: Promise<Outcome<T>>): Promise<T> {
     );
   });
   if (data === undefined) {
+    // A pointer to the API's reference does not help the user of a form.
     throw new ApiError(
       error?.detail ?? `The server responded with ${response.status}.`,
       response.status,
-      error?.cure,
+      error?.cure?.includes("/openapi") ? undefined : error?.cure,
     );
   }
   return data;

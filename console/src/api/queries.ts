@@ -15,7 +15,15 @@ export const queryClient: QueryClient = new QueryClient({
     },
   }),
   defaultOptions: {
-    queries: { retry: false, refetchInterval: REFRESH_MILLIS, networkMode: "always" },
+    queries: {
+      retry: false,
+      refetchInterval: REFRESH_MILLIS,
+      // Data counts as stale after an event, or if it has missed a refresh.
+      staleTime: 2 * REFRESH_MILLIS,
+      refetchOnMount: "always",
+      refetchOnWindowFocus: "always",
+      networkMode: "always",
+    },
     mutations: { networkMode: "always" },
   },
 });
@@ -24,12 +32,16 @@ export const queryClient: QueryClient = new QueryClient({
 export const STATIC = {
   meta: { static: true },
   refetchInterval: false,
+  refetchOnMount: true,
   refetchOnWindowFocus: false,
 } as const;
 
-/** Reloads everything on the screen. */
+/** Reloads everything on the screen. A hidden tab does so when it is shown again. */
 export function refresh(): Promise<void> {
-  return queryClient.invalidateQueries({ predicate: (query) => !query.meta?.static });
+  return queryClient.invalidateQueries({
+    predicate: (query) => !query.meta?.static,
+    refetchType: document.hidden ? "none" : "active",
+  });
 }
 
 /** Null if nobody is logged in. */
@@ -53,6 +65,11 @@ export const overviewQuery = (noSpace: boolean) =>
 export const poolsQuery = queryOptions({
   queryKey: ["pools"],
   queryFn: async () => (await result(api.GET("/pools"))).pools,
+});
+
+export const vmsQuery = queryOptions({
+  queryKey: ["vms"],
+  queryFn: async () => (await result(api.GET("/vms"))).vms,
 });
 
 export const vmQuery = (vm: string) =>

@@ -2,9 +2,10 @@
 import { Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { command } from "../format/command";
+import { message } from "../format/message";
 import { CommandLine } from "../ui/CommandLine";
 import { Card, PageTitle, Tag } from "../ui/page";
-import { Loaded, message, Note } from "../ui/states";
+import { Loaded, Note } from "../ui/states";
 import { Members } from "./Members";
 import { Migrations } from "./Migrations";
 import { Owners } from "./Owners";

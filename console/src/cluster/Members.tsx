@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
 import { AddHostDialog, MaintenanceDialog, TakeoverDialog } from "./hostDialogs";

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { NativeSelect } from "@mantine/core";
+
 import { useQuery } from "@tanstack/react-query";
-import { api, result } from "../api/client";
+import { result } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
-import { ActionDialog } from "../ui/dialogs";
-import { useText } from "../ui/state";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
 import { Note } from "../ui/states";
 import { clusterQuery } from "./queries";
 
@@ -13,11 +14,15 @@ export function MigrateDialog({ vm, from }: { vm: string; from: string }) {
   const targets = (query.data?.members ?? [])
     .filter((each) => each.role === "host" && each.alive && !each.maintenance && each.name !== from)
     .map((each) => each.name);
-  const [chosen, input] = useText();
-  const host = chosen || targets[0] || "";
+  const [host, hostField] = useChoice({
+    label: "Host",
+    name: "host",
+    options: targets,
+    focus: true,
+  });
   async function run() {
     const { target, warnings } = await result(
-      api.POST("/vms/{vm}/migrate", { params: { path: { vm } }, body: { host } }),
+      longApi.POST("/vms/{vm}/migrate", { params: { path: { vm } }, body: { host } }),
     );
     return { text: `${vm} now runs on ${target}.`, warnings };
   }
@@ -29,7 +34,7 @@ export function MigrateDialog({ vm, from }: { vm: string; from: string }) {
       ready={host !== ""}
       run={run}
     >
-      <NativeSelect label="Host" data={targets} data-autofocus {...input} value={host} />
+      {hostField}
       {query.isSuccess && targets.length === 0 ? (
         <Note tone="warn">No other host is up and out of maintenance.</Note>
       ) : (

@@ -2,7 +2,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
 import { ErrorNote } from "../ui/states";

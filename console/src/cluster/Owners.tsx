@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, DataTable, Tag } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
 import { MigrateDialog } from "./MigrateDialog";

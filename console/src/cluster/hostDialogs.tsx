@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button, Checkbox, Stack } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { api, result } from "../api/client";
+import { longApi } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { command } from "../format/command";
 import { count, timestamp } from "../format/units";
+import { ActionDialog } from "../ui/ActionDialog";
 import { CommandLine } from "../ui/CommandLine";
-import { ActionDialog, Dialog } from "../ui/dialogs";
+import { Dialog } from "../ui/dialogs";
 import { useFlag } from "../ui/state";
 import { ErrorNote, Loaded, Note, Warnings } from "../ui/states";
 
@@ -35,13 +38,20 @@ export function AddHostDialog() {
           />
         </Stack>
       ) : (
-        <Stack>
-          <Checkbox label="A witness, which only votes" {...witnessInput} />
-          {create.error && <ErrorNote error={create.error} />}
-          <Button loading={create.isPending} onClick={() => create.mutate()} data-autofocus>
-            Create a join token
-          </Button>
-        </Stack>
+        <form
+          onSubmit={(event) => {
+            event.preventDefault();
+            create.mutate();
+          }}
+        >
+          <Stack>
+            <Checkbox label="A witness, which only votes" name="witness" {...witnessInput} />
+            {create.error && <ErrorNote error={create.error} />}
+            <Button type="submit" loading={create.isPending} data-autofocus>
+              Create a join token
+            </Button>
+          </Stack>
+        </form>
       )}
     </Dialog>
   );
@@ -54,7 +64,7 @@ export function MaintenanceDialog({ host }: { host: string }) {
       stopped,
       warnings = [],
     } = await result(
-      api.POST("/hosts/{host}/maintenance", { params: { path: { host } }, body: {} }),
+      longApi.POST("/hosts/{host}/maintenance", { params: { path: { host } }, body: {} }),
     );
     return {
       text: `${host} is in maintenance; ${count(migrated.length, "VM")} migrated.`,
@@ -91,7 +101,7 @@ export function TakeoverDialog({ host }: { host: string }) {
       disks,
       vms,
       warnings = [],
-    } = await result(api.POST("/hosts/{host}/takeover", { params, body: { restart } }));
+    } = await result(longApi.POST("/hosts/{host}/takeover", { params, body: { restart } }));
     const started = vms.filter((vm) => vm.started).length;
     return {
       text: `${by} took over ${count(disks.length, "disk")}, and started ${count(started, "VM")}.`,
@@ -120,7 +130,12 @@ export function TakeoverDialog({ host }: { host: string }) {
           </>
         )}
       </Loaded>
-      <Checkbox label="Start its VMs on this host" data-autofocus {...restartInput} />
+      <Checkbox
+        label="Start its VMs on this host"
+        data-autofocus
+        name="restart"
+        {...restartInput}
+      />
     </ActionDialog>
   );
 }

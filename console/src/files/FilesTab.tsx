@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import {
   ActionIcon,
   Breadcrumbs,
@@ -15,6 +16,7 @@ import { diskUrl, snapshotPath } from "../api/address";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
+import { printable } from "../format/message";
 import { useRoleBlock } from "../shell/session";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
 import type { Subject } from "../subject/subject";
@@ -52,6 +54,7 @@ function Entry({
   href: string;
   onOpen: () => void;
 }) {
+  const name = printable(entry.name);
   const Icon = entry.folder ? IconFolderFilled : entry.kind === "link" ? IconLink : IconFile;
   return (
     <Table.Tr>
@@ -60,10 +63,10 @@ function Entry({
           <Icon size={18} stroke={1.6} className="muted" aria-hidden style={{ flex: "none" }} />
           {entry.folder ? (
             <UnstyledButton className="name" fz="inherit" c="var(--accent)" onClick={onOpen}>
-              <bdi>{entry.name}</bdi>
+              <bdi>{name}</bdi>
             </UnstyledButton>
           ) : (
-            <bdi className="grow">{entry.name}</bdi>
+            <bdi className="grow">{name}</bdi>
           )}
         </Group>
       </Table.Td>
@@ -81,7 +84,7 @@ function Entry({
             href={href}
             download
             variant="subtle"
-            aria-label={`Download ${entry.name}${entry.folder ? " as a tar archive" : ""}`}
+            aria-label={`Download ${name}${entry.folder ? " as a tar archive" : ""}`}
           >
             <IconDownload size={16} />
           </ActionIcon>
@@ -155,7 +158,7 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
               c={depth < folders.length ? "var(--accent)" : undefined}
               onClick={() => open(folders.slice(0, depth))}
             >
-              <bdi>{name}</bdi>
+              <bdi>{printable(name)}</bdi>
             </UnstyledButton>
           ))}
         </Breadcrumbs>

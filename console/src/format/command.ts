@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import { printable } from "./message";
 
 type Word = string | false | null | undefined;
 
 function quote(word: string): string {
+  if (printable(word) !== word) return `$'${printable(word.replace(/['\\]/g, "\\$&"))}'`;
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 

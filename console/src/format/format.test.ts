@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { expect, test } from "vitest";
 import { command, option } from "./command";
+import { message, printable } from "./message";
 import { relative, sentence, size } from "./units";
 
 test("sizes have three significant digits", () => {
@@ -33,4 +34,20 @@ test("a command quotes what the shell would interpret", () => {
   expect(
     command("snapshot create", "main/a@b", option("-m", "it's $(x)"), false, option("--x", "")),
   ).toBe("varve snapshot create main/a@b -m 'it'\\''s $(x)'");
+});
+
+test("characters that reorder or hide text are escaped", () => {
+  expect(printable("a\u202egpj.exe\u2069\n")).toBe("a\\u202egpj.exe\\u2069\\u000a");
+  expect(printable("שלום é")).toBe("שלום é");
+  expect(command("snapshot files", "/it's\u202e")).toBe("varve snapshot files $'/it\\'s\\u202e'");
+});
+
+test("a message has the form's labels for fields and options, except in a command", () => {
+  const labels = (field: string) => ({ keep: "Retention", keepAs: "Name" })[field];
+  expect(message("write: `keep` 7d or `testBoot` 1w", labels)).toBe(
+    "Write: “Retention” 7d or “Test boot” 1w",
+  );
+  expect(message("Run varve vm revert a@b --keep-as c. Omit --keep-as, not --home.", labels)).toBe(
+    "Run varve vm revert a@b --keep-as c. Omit “Name”, not --home.",
+  );
 });

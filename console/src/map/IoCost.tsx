@@ -5,7 +5,7 @@ import { diskPath } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
 import { size } from "../format/units";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, DataTable, Meter } from "../ui/page";
 import { Empty, ErrorNote } from "../ui/states";
 

@@ -4,20 +4,25 @@ import { useState } from "react";
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { message } from "../format/message";
 import { sentence } from "../format/units";
 import { Card, Tag, type Tone } from "../ui/page";
-import { message } from "../ui/states";
 import { FixButton } from "./FixButton";
 
 type Item = Schemas["AttentionItem"];
 
 const FIRST = 5;
-const URGENT: Item["kind"][] = ["damage", "low-space", "schedule-failed", "job-failed"];
 
 function subjectUrl({ subjectKind, subject }: Item): string {
   if (subjectKind === "vm") return vmUrl(subject);
   if (subjectKind === "disk") return diskUrl(subject);
   return subjectKind === "job" ? "/activity" : "/settings/pools";
+}
+
+/** The page on which a person resolves an item that has no automatic fix. */
+function reviewUrl(item: Item): string {
+  const isProtection = item.kind === "vm-problem" || item.kind === "schedule-failed";
+  return subjectUrl(item) + (isProtection && item.subjectKind === "vm" ? "/protection" : "");
 }
 
 export function Attention({ items }: { items: Item[] }) {
@@ -31,7 +36,7 @@ export function Attention({ items }: { items: Item[] }) {
     <Card title="Needs attention" actions={toggle}>
       <ul className="rows">
         {items.slice(0, all ? undefined : FIRST).map((item) => {
-          const tone: Tone = URGENT.includes(item.kind) ? "bad" : "warn";
+          const tone: Tone = item.urgent ? "bad" : "warn";
           return (
             <li key={`${item.kind} ${item.subject} ${item.message}`}>
               <div className="grow">
@@ -40,9 +45,9 @@ export function Attention({ items }: { items: Item[] }) {
                 </Link>{" "}
                 <Tag tone={tone}>{sentence(item.kind)}</Tag>
                 <div>{message(item.message)}</div>
-                <div className="muted small">{message(item.fix.description)}</div>
+                <div className="muted small">{message(item.fix.description, sentence)}</div>
               </div>
-              <FixButton fix={item.fix} fallback={subjectUrl(item)} />
+              <FixButton fix={item.fix} fallback={reviewUrl(item)} />
             </li>
           );
         })}

@@ -4,7 +4,7 @@ import { api, resultWith } from "../api/client";
 import { command } from "../format/command";
 import { count } from "../format/units";
 import { undeleteDisk } from "../subject/undo";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Bytes, Card, Time } from "../ui/page";
 import { Loaded } from "../ui/states";

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { IconCheck } from "@tabler/icons-react";
-import { AdoptVmDialog } from "../relocate/relocateDialogs";
+import { ProtectDialog } from "../protection/ProtectDialog";
 import { CreatePoolDialog } from "../settings/poolDialogs";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, Tag } from "../ui/page";
-import { AddVmDialog, AdoptDiskDialog, CreateDiskDialog } from "./setupDialogs";
 
 export function FirstSteps({ hasPool }: { hasPool: boolean }) {
   const blocked = !hasPool && "Create a pool first.";
@@ -31,34 +30,18 @@ export function FirstSteps({ hasPool }: { hasPool: boolean }) {
         <li>
           <Tag tone="good">2</Tag>
           <div className="grow">
-            <div className="name">Bring in a VM</div>
-            <div className="muted">A libvirt VM moves in with all its disks, while it runs.</div>
+            <div className="name">Protect a VM</div>
+            <div className="muted">
+              A libvirt VM moves in while it runs, and gets snapshots, a replica and boot tests.
+            </div>
           </div>
           <ActionButton
             needs="admin"
             blocked={blocked}
             variant={hasPool ? "filled" : "default"}
-            dialog={<AdoptVmDialog />}
+            dialog={<ProtectDialog />}
           >
-            Adopt VM
-          </ActionButton>
-        </li>
-        <li>
-          <Tag>or</Tag>
-          <div className="grow">
-            <div className="name">Start with a disk</div>
-            <div className="muted">
-              Adopt the qcow2 image of a stopped VM, or create an empty disk. Then add its VM.
-            </div>
-          </div>
-          <ActionButton blocked={blocked} dialog={<CreateDiskDialog />}>
-            Create disk
-          </ActionButton>
-          <ActionButton needs="admin" blocked={blocked} dialog={<AdoptDiskDialog />}>
-            Adopt image
-          </ActionButton>
-          <ActionButton needs="admin" blocked={blocked} dialog={<AddVmDialog />}>
-            Add VM
+            Protect a VM
           </ActionButton>
         </li>
       </ol>

@@ -3,17 +3,18 @@
 import { Button } from "@mantine/core";
 import { Link } from "wouter";
 import { JobButton } from "../activity/JobButton";
-import { api, result, type Schemas } from "../api/client";
+import { result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { ScrubDialog } from "../protection/Checksums";
 import { ExamineDialog } from "../settings/poolDialogs";
-import { ReplicateDialog } from "../settings/Replication";
+import { ReplicateDialog } from "../settings/ReplicateDialog";
 import { runUpkeep } from "../settings/Schedules";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 
 async function runJobs(pool: string) {
-  const { jobs, warnings = [] } = await result(api.POST("/job-runs", { body: { pool } }));
+  const { jobs, warnings = [] } = await result(longApi.POST("/job-runs", { body: { pool } }));
   const unfinished = jobs.filter((job) => job.state !== "done");
   return {
     text: `${jobs.length - unfinished.length} of ${jobs.length} jobs finished.`,
@@ -26,7 +27,7 @@ async function runJobs(pool: string) {
 
 /** Runs the fix of an attention item, or leads to the page where a person decides. */
 export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: string }) {
-  const { pool = "", job = "", what = "", to = "" } = fix.arguments;
+  const { pool = "", job = "", what = "", to = "", damaged } = fix.arguments;
   switch (fix.operationId) {
     case "examinePool":
       return (
@@ -36,8 +37,8 @@ export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: st
       );
     case "scrub":
       return (
-        <ActionButton needs="admin" dialog={<ScrubDialog pool={pool} damaged />}>
-          Repair
+        <ActionButton needs="admin" dialog={<ScrubDialog pool={pool} damaged={Boolean(damaged)} />}>
+          {damaged ? "Repair" : "Scrub"}
         </ActionButton>
       );
     case "sendDisks":

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { Menu } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../api/client";
 import { overviewQuery } from "../api/queries";
 import { count } from "../format/units";
+import { ProtectDialog } from "../protection/ProtectDialog";
+import { Replicas, useLocalReplicas } from "../protection/Replicas";
+import { RestoreDialog } from "../protection/RestoreDialog";
 import { AdoptVmDialog } from "../relocate/relocateDialogs";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { PageTitle } from "../ui/page";
 import { Loaded, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
@@ -14,7 +19,7 @@ import { DeletedDisks } from "./DeletedDisks";
 import { FirstSteps } from "./FirstSteps";
 import { PoolCard } from "./PoolCard";
 import { SubjectTable } from "./SubjectTable";
-import { AddVmDialog, CreateDiskDialog } from "./setupDialogs";
+import { AddVmDialog, AdoptDiskDialog, CreateDiskDialog } from "./setupDialogs";
 
 const DAY_SECONDS = 86_400;
 
@@ -26,38 +31,62 @@ function protection(rows: Schemas["OverviewRow"][]): string {
   return `Of ${count(rows.length, "VM or disk", "VMs and disks")}: ${recent.length} with a snapshot from the last 24 hours, ${replicated.length} fully replicated.`;
 }
 
+function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
+  const blocked = !hasPool && "Create a pool first.";
+  return (
+    <>
+      {hasRows && (
+        <ActionButton
+          size="sm"
+          variant="filled"
+          needs="admin"
+          leftSection={<IconPlus size={16} />}
+          dialog={<ProtectDialog />}
+        >
+          Protect a VM
+        </ActionButton>
+      )}
+      <ActionMenu size="sm" label="More ways to add a VM or disk">
+        <ActionItem needs="admin" blocked={blocked} dialog={<AdoptVmDialog />}>
+          Adopt a VM without protection
+        </ActionItem>
+        <ActionItem needs="admin" blocked={blocked} dialog={<AddVmDialog />}>
+          Register a VM
+        </ActionItem>
+        <ActionItem needs="admin" blocked={blocked} dialog={<RestoreDialog />}>
+          Restore a VM
+        </ActionItem>
+        <Menu.Divider />
+        <ActionItem blocked={blocked} dialog={<CreateDiskDialog />}>
+          Create a disk
+        </ActionItem>
+        <ActionItem needs="admin" blocked={blocked} dialog={<AdoptDiskDialog />}>
+          Adopt an image
+        </ActionItem>
+      </ActionMenu>
+    </>
+  );
+}
+
 export function OverviewPage() {
   const full = useQuery(overviewQuery(false));
   const quick = useQuery({ ...overviewQuery(true), enabled: full.isPending });
   const query = full.isPending ? quick : full;
-  const rows = query.data?.rows ?? [];
+  const replicas = useLocalReplicas();
+  const all = query.data?.rows ?? [];
+  const rows = replicas.loading
+    ? all.filter((row) => row.kind === "vm")
+    : all.filter((row) => row.kind === "vm" || !replicas.disks.has(row.name));
   return (
     <>
-      <PageTitle title="Overview" detail={rows.length > 0 && protection(rows)}>
-        {rows.length > 0 && (
-          <>
-            <ActionButton size="sm" dialog={<CreateDiskDialog />}>
-              Create disk
-            </ActionButton>
-            <ActionButton size="sm" needs="admin" dialog={<AddVmDialog />}>
-              Add VM
-            </ActionButton>
-            <ActionButton
-              size="sm"
-              needs="admin"
-              leftSection={<IconPlus size={16} />}
-              dialog={<AdoptVmDialog />}
-            >
-              Adopt VM
-            </ActionButton>
-          </>
-        )}
+      <PageTitle title="Overview" detail={rows.length > 0 && !replicas.loading && protection(rows)}>
+        {query.data && <Actions hasPool={query.data.pools.length > 0} hasRows={all.length > 0} />}
       </PageTitle>
       <Loaded query={query}>
         {(overview) => (
           <>
             <Warnings of={overview.warnings} />
-            {rows.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
+            {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
             {overview.pools.length > 0 && (
               <div className="cards">
@@ -67,6 +96,7 @@ export function OverviewPage() {
               </div>
             )}
             {rows.length > 0 && <SubjectTable rows={rows} />}
+            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
             <DeletedDisks />
           </>
         )}

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Stack } from "@mantine/core";
 import type { Schemas } from "../api/client";
+import { message } from "../format/message";
 import { count } from "../format/units";
 import { Bytes, Card, Facts, Meter, Tag } from "../ui/page";
-import { message, Note } from "../ui/states";
+import { Note } from "../ui/states";
 
 function forecast({ freeBytes, writtenBytesPerDay }: Schemas["PoolSummary"]): string | null {
   if (freeBytes === null) return null;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Group, Pagination, Table, TextInput, UnstyledButton } from "@mantine/core";
 import {
   IconArrowDown,
@@ -10,6 +11,7 @@ import {
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { BootTestTag } from "../protection/BootTests";
 import { ConsistencyTag, StatusTag } from "../subject/tags";
 import { Bytes, Card, DataTable, Tag, Time } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -35,6 +37,12 @@ const COLUMNS: Column[] = [
     className: "wide-only",
     key: (row) => row.newestReplica?.ageSeconds ?? NEVER,
   },
+  {
+    id: "boot",
+    label: "Boot test",
+    className: "wide-only",
+    key: (row) => (row.bootTest ? -Date.parse(row.bootTest.time) : NEVER),
+  },
   { id: "count", label: "Snapshots", className: "number wide-only", key: (row) => row.snapshots },
   {
     id: "space",
@@ -49,7 +57,7 @@ function compare(a: string | number, b: string | number): number {
 }
 
 function SubjectRow({ row }: { row: Row }) {
-  const { newestSnapshot: snapshot, newestReplica: replica } = row;
+  const { newestSnapshot: snapshot, newestReplica: replica, bootTest, protection } = row;
   const Icon = row.kind === "vm" ? IconDeviceDesktop : IconDatabase;
   const state = row.problem ? (
     <Tag tone="bad">problem</Tag>
@@ -82,11 +90,13 @@ function SubjectRow({ row }: { row: Row }) {
         {snapshot ? (
           <>
             <Time value={snapshot.created} /> <ConsistencyTag consistency={snapshot.consistency} />
-            <div className="muted small">{snapshot.name}</div>
           </>
         ) : (
           <span className="muted">none</span>
         )}
+        <div className="muted small">
+          {protection.keep ? `keeps ${protection.keep}` : "no schedule"}
+        </div>
       </Table.Td>
       <Table.Td className="wide-only">
         {replica ? (
@@ -98,6 +108,16 @@ function SubjectRow({ row }: { row: Row }) {
         ) : (
           <span className="muted">none</span>
         )}
+      </Table.Td>
+      <Table.Td className="wide-only">
+        {bootTest ? (
+          <>
+            <Time value={bootTest.time} /> <BootTestTag passed={bootTest.passed} />
+          </>
+        ) : (
+          <span className="muted">{row.kind === "vm" ? "none" : "–"}</span>
+        )}
+        {protection.testBoot && <div className="muted small">every {protection.testBoot}</div>}
       </Table.Td>
       <Table.Td className="number wide-only">{row.snapshots.toLocaleString("en")}</Table.Td>
       <Table.Td className="number wide-only">

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { api, result } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
+import { useDomains } from "../protection/choices";
 import { usePoolChoice } from "../settings/PoolChoice";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
 import { useFlag, useText } from "../ui/state";
 
 export function CreateDiskDialog() {
@@ -21,14 +25,16 @@ export function CreateDiskDialog() {
       title="Create a disk"
       submitLabel="Create disk"
       command={command("disk create", `${pool}/${name || "NAME"}`, size)}
+      ready={pool !== ""}
       run={run}
     >
-      <TextInput label="Name" required data-autofocus {...nameInput} />
+      <TextInput label="Name" required data-autofocus name="name" {...nameInput} />
       {poolField}
       <TextInput
         label="Size"
         description="It takes space only as the guest writes."
         required
+        name="size"
         {...sizeInput}
       />
     </ActionDialog>
@@ -42,7 +48,7 @@ export function AdoptDiskDialog() {
   const [copy, copyInput] = useFlag();
   async function run() {
     const done = await result(
-      api.POST("/pools/{pool}/adoptions", {
+      longApi.POST("/pools/{pool}/adoptions", {
         params: { path: { pool } },
         body: { name, file, copy },
       }),
@@ -57,6 +63,7 @@ export function AdoptDiskDialog() {
       title="Adopt a qcow2 image"
       submitLabel="Adopt"
       command={command("disk adopt", `${pool}/${name || "NAME"}`, file || "FILE", copy && "--copy")}
+      ready={pool !== ""}
       run={run}
     >
       <TextInput
@@ -65,37 +72,43 @@ export function AdoptDiskDialog() {
         placeholder="/var/lib/libvirt/images/web.qcow2"
         required
         data-autofocus
+        name="file"
         {...fileInput}
       />
-      <TextInput label="Disk name" required {...nameInput} />
+      <TextInput label="Disk name" required name="name" {...nameInput} />
       {poolField}
-      <Checkbox label="Copy the files instead of moving them" {...copyInput} />
+      <Checkbox label="Copy the files instead of moving them" name="copy" {...copyInput} />
     </ActionDialog>
   );
 }
 
 export function AddVmDialog() {
-  const [name, nameInput] = useText();
-  const [given, addressInput] = useText();
-  const address = given || `libvirt:${name || "NAME"}`;
+  const [address, addressField] = useChoice({
+    label: "Domain",
+    name: "address",
+    description: "Its disks stay where they are.",
+    options: useDomains()?.map(({ value, label }) => ({ value: `libvirt:${value}`, label })),
+    other: {
+      label: "Another address",
+      description: "libvirt:DOMAIN, or qmp:SOCKET for plain QEMU.",
+    },
+    focus: true,
+  });
+  const [name, nameInput] = useText(/^libvirt:(?:.*#)?(.*)/.exec(address)?.[1]);
   async function run() {
     const vm = await result(api.POST("/vms", { body: { name, address } }));
-    return { text: `Added the VM ${vm.name}.`, warnings: vm.warnings };
+    return { text: `Registered the VM ${vm.name}.`, warnings: vm.warnings };
   }
   return (
     <ActionDialog
-      title="Add a VM"
-      submitLabel="Add VM"
-      command={command("vm add", name || "NAME", address)}
+      title="Register a VM"
+      submitLabel="Register"
+      command={command("vm add", name || "NAME", address || "ADDRESS")}
+      ready={address !== ""}
       run={run}
     >
-      <TextInput label="Name" required data-autofocus {...nameInput} />
-      <TextInput
-        label="Address"
-        description="libvirt:DOMAIN, or qmp:SOCKET for plain QEMU. The default is the libvirt domain of the same name."
-        placeholder={address}
-        {...addressInput}
-      />
+      {addressField}
+      <TextInput label="Name" required name="name" {...nameInput} />
     </ActionDialog>
   );
 }

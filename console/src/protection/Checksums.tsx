@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
+import { message } from "../format/message";
 import { count, hex, size } from "../format/units";
-import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
 import { Card, Tag, Time } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
-import { Empty, Loaded, message, Note } from "../ui/states";
+import { Empty, Loaded, Note } from "../ui/states";
+import { useDestinations } from "./queries";
 
 const LISTED_RANGES = 3;
 
@@ -24,7 +30,13 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
   const [rate, rateInput] = useText();
   const [repair, repairInput] = useFlag(damaged);
   const [every, everyInput] = useText();
-  const [source, sourceInput] = useText();
+  const [source, sourceField] = useChoice({
+    label: "Read from",
+    name: "from",
+    description: "A replica of this pool, or the source of its replicas.",
+    options: [{ value: "", label: "Every replica" }, ...(useDestinations([pool]) ?? [])],
+    other: { label: "Another host", description: "USER@HOST:POOL, through ssh." },
+  });
   const [trust, trustInput] = useFlag();
   const from = repair && !every ? source : "";
   const trustSource = trust && from !== "";
@@ -39,7 +51,7 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
   }
   async function scrub() {
     const { pools, warnings = [] } = await result(
-      api.POST("/scrubs", {
+      longApi.POST("/scrubs", {
         body: {
           pool,
           rate: rate || undefined,
@@ -57,6 +69,7 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
             `${each.pool}: ${count(each.verified, "file")} verified, ${each.added} newly covered, ${each.repaired.length} repaired, ${each.damage.length} damaged.`,
         )
         .join(" "),
+      failed: pools.some((each) => each.damage.length > 0),
       warnings: [
         ...pools.flatMap((each) =>
           each.damage.flatMap((file) => [file.problem, ...file.affected.map(affected)]),
@@ -82,21 +95,27 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
       )}
       run={every ? schedule : scrub}
     >
-      <TextInput label="Bytes per second" placeholder="200M" data-autofocus {...rateInput} />
-      <Checkbox label="Repair damage from replicas" {...repairInput} />
-      {repair && !every && (
-        <TextInput
-          label="Read from"
-          description="POOL or HOST:POOL: a replica of this pool, or the source of its replicas."
-          placeholder="every replica"
-          {...sourceInput}
+      <TextInput
+        label="Bytes per second"
+        placeholder="200M"
+        data-autofocus
+        name="rate"
+        {...rateInput}
+      />
+      <Checkbox label="Repair damage from replicas" name="repair" {...repairInput} />
+      {repair && !every && sourceField}
+      {from && (
+        <Checkbox
+          label="Overwrite every replica that differs from it"
+          name="trustSource"
+          {...trustInput}
         />
       )}
-      {from && <Checkbox label="Overwrite every replica that differs from it" {...trustInput} />}
       {!damaged && (
         <TextInput
           label="Repeat every"
           description="Such as 30d, or never to end the schedule. Leave it empty to scrub once, now."
+          name="every"
           {...everyInput}
         />
       )}

@@ -2,6 +2,7 @@
 import { PageTitle } from "../ui/page";
 import { BootTests } from "./BootTests";
 import { Checksums } from "./Checksums";
+import { Replicas } from "./Replicas";
 import { Restores } from "./Restores";
 
 export function ProtectionPage() {
@@ -9,11 +10,12 @@ export function ProtectionPage() {
     <>
       <PageTitle
         title="Protection"
-        detail="Check that snapshots are intact and boot, and restore a lost VM."
+        detail="Restore a lost VM, and check that snapshots boot and are intact."
       />
-      <Checksums />
-      <BootTests />
       <Restores />
+      <Replicas />
+      <BootTests />
+      <Checksums />
     </>
   );
 }

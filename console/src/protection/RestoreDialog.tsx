@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
+import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { count, size, timestamp } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Note, Warnings } from "../ui/states";
-import { useExcludedDisks } from "./ExcludedDisks";
+import { useExcludedDisks, useLibvirtChoice } from "./choices";
+import { type Preset, useReplicaChoice } from "./ReplicaChoice";
 
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 
@@ -34,13 +41,26 @@ function showPlan(vm: Restored) {
   );
 }
 
-export function RestoreDialog() {
-  const [source, sourceInput] = useText();
-  const [snapshot, snapshotInput] = useText();
-  const [name, nameInput] = useText();
-  const [pool, poolField] = usePoolChoice();
+export function RestoreDialog(preset: Preset) {
+  const [replica, replicaFields] = useReplicaChoice(preset);
+  const source = replica?.source ?? "";
+  const [snapshot, snapshotField] = useChoice({
+    label: "Snapshot",
+    name: "snapshot",
+    options: [
+      { value: "", label: "The one that the VM was last on" },
+      ...(replica?.snapshots ?? []).toReversed().map(({ name, taken }) => ({
+        value: name,
+        label: `${name} (${timestamp(taken)})`,
+      })),
+    ],
+  });
+  const [pool, poolField] = usePoolChoice({ avoid: replica?.location });
+  const [libvirt, libvirtField] = useLibvirtChoice();
   const [live, liveInput] = useFlag();
   const [failback, failbackInput] = useFlag();
+  const exists = useQuery(vmsQuery).data?.some((vm) => vm.name === replica?.vm);
+  const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
   const [trustDefinition, trustInput] = useFlag();
   const [allowDamage, damageInput] = useFlag();
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
@@ -49,17 +69,23 @@ export function RestoreDialog() {
     snapshot: snapshot || undefined,
     as: name || undefined,
     pool,
+    libvirt: libvirt || undefined,
     live,
     failback,
     trustDefinition,
     allowDamage,
     exclude,
   };
-  const restore = (dryRun: boolean) => result(api.POST("/restores", { body: { ...body, dryRun } }));
-  const [ready, plan] = usePlan(body, () => restore(true), showPlan);
+  const restore = (dryRun: boolean) =>
+    result((dryRun ? api : longApi).POST("/restores", { body: { ...body, dryRun } }));
+  const plan = usePlan(body, () => restore(true), showPlan);
   async function run() {
     const vm = await restore(false);
-    return { text: `Restored ${vm.name} from ${vm.snapshot}.`, warnings: restoreRemarks(vm) };
+    return {
+      text: `Restored ${vm.name} from ${vm.snapshot}.`,
+      warnings: restoreRemarks(vm),
+      page: vmUrl(vm.name),
+    };
   }
   return (
     <ActionDialog
@@ -70,39 +96,37 @@ export function RestoreDialog() {
         `${source || "SOURCE"}${snapshot && `@${snapshot}`}`,
         ["--pool", pool],
         option("--as", name),
+        option("--libvirt", libvirt),
         live && "--live",
         failback && "--failback",
         trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
       )}
-      ready={ready}
+      ready={source !== "" && pool !== "" && libvirt !== undefined}
+      plan={plan}
       run={run}
     >
-      <TextInput
-        label="Replica"
-        description="POOL/VM, or USER@HOST:POOL/VM through ssh."
-        required
-        data-autofocus
-        {...sourceInput}
-      />
-      <TextInput label="Snapshot" placeholder="the one that it was last on" {...snapshotInput} />
-      <TextInput label="New name" placeholder="its own" {...nameInput} />
+      {replicaFields}
+      {snapshotField}
+      <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />
       {poolField}
+      {libvirtField}
       {excludeField}
-      <Checkbox label="Start it at once, and copy while it runs" {...liveInput} />
+      <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       <Checkbox
         label="Fail back"
         description="Updates the disks that the VM had here, and keeps their state as a snapshot."
+        name="failback"
         {...failbackInput}
       />
       <Checkbox
         label="Trust its definition"
         description="Keeps host paths and devices. Anyone who can write the replica then controls this host."
+        name="trustDefinition"
         {...trustInput}
       />
-      <Checkbox label="Replace damaged blocks with zeros" {...damageInput} />
-      {plan}
+      <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
     </ActionDialog>
   );
 }

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
-import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
-import { Empty, Loaded, Note } from "../ui/states";
-import { RestoreDialog, restoreRemarks } from "./RestoreDialog";
+import { Loaded, Note } from "../ui/states";
+import { restoreRemarks } from "./RestoreDialog";
 
 async function resume(name: string) {
-  const vm = await result(api.POST("/restores/{name}/resume", { params: { path: { name } } }));
+  const vm = await result(longApi.POST("/restores/{name}/resume", { params: { path: { name } } }));
   return { text: `Restored ${vm.name} from ${vm.snapshot}.`, warnings: restoreRemarks(vm) };
 }
 
@@ -73,29 +76,20 @@ function RestoreRow({
   );
 }
 
+/** The unfinished restores, if there are any. */
 export function Restores() {
   const query = useQuery({ queryKey: ["restores"], queryFn: () => result(api.GET("/restores")) });
-  const start = (
-    <ActionButton needs="admin" variant="filled" dialog={<RestoreDialog />}>
-      Restore a VM
-    </ActionButton>
-  );
+  if (!query.error && !query.data?.length) return null;
   return (
-    <Card title="Restores" actions={start}>
+    <Card title="Unfinished restores">
       <Loaded query={query}>
-        {(restores) =>
-          restores.length === 0 ? (
-            <Empty title="No restore is in progress">
-              A restore brings a VM back from its replica, with its snapshots and its definition.
-            </Empty>
-          ) : (
-            <ul className="rows">
-              {restores.map((each) => (
-                <RestoreRow key={`${each.pool}/${each.name}`} restore={each} />
-              ))}
-            </ul>
-          )
-        }
+        {(restores) => (
+          <ul className="rows">
+            {restores.map((each) => (
+              <RestoreRow key={`${each.pool}/${each.name}`} restore={each} />
+            ))}
+          </ul>
+        )}
       </Loaded>
     </Card>
   );

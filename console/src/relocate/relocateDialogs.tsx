@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { useLocation } from "wouter";
-import { diskPath, diskUrl } from "../api/address";
+import { diskPath, diskUrl, vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { count, size } from "../format/units";
+import { useDomainChoice } from "../protection/choices";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { type Subject, subjectName } from "../subject/subject";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Note, Warnings } from "../ui/states";
@@ -33,35 +36,33 @@ function showPlan(report: Report) {
 }
 
 export function AdoptVmDialog() {
-  const [domain, domainInput] = useText();
+  const [domain, domainField] = useDomainChoice("domain");
   const [pool, poolField] = usePoolChoice();
   const [copy, copyInput] = useFlag();
   const body = { domain, pool, copy };
   const adopt = (dryRun: boolean) =>
-    result(api.POST("/vm-adoptions", { body: { ...body, dryRun } }));
-  const [ready, plan] = usePlan(body, () => adopt(true), showPlan);
+    result((dryRun ? api : longApi).POST("/vm-adoptions", { body: { ...body, dryRun } }));
+  const plan = usePlan(body, () => adopt(true), showPlan);
   async function run() {
     const report = await adopt(false);
-    return { text: `Adopted the VM ${report.vm}.`, warnings: remarks(report) };
+    return {
+      text: `Adopted the VM ${report.vm}.`,
+      warnings: remarks(report),
+      page: vmUrl(report.vm ?? domain),
+    };
   }
   return (
     <ActionDialog
       title="Adopt a libvirt VM"
       submitLabel="Adopt"
       command={command("vm adopt", domain || "DOMAIN", "--pool", pool, copy && "--copy")}
-      ready={ready}
+      ready={domain !== ""}
+      plan={plan}
       run={run}
     >
-      <TextInput
-        label="Domain"
-        description="Its name in libvirt. Its disks move into the pool, also while it runs."
-        required
-        data-autofocus
-        {...domainInput}
-      />
+      {domainField}
       {poolField}
-      <Checkbox label="Copy the files, and leave the originals" {...copyInput} />
-      {plan}
+      <Checkbox label="Copy the files, and leave the originals" name="copy" {...copyInput} />
     </ActionDialog>
   );
 }
@@ -70,8 +71,13 @@ export function ReleaseVmDialog({ vm }: { vm: string }) {
   const [, navigate] = useLocation();
   const [to, toInput] = useText("/var/lib/libvirt/images");
   const release = (dryRun: boolean) =>
-    result(api.POST("/vms/{vm}/release", { params: { path: { vm } }, body: { to, dryRun } }));
-  const [ready, plan] = usePlan({ to }, () => release(true), showPlan);
+    result(
+      (dryRun ? api : longApi).POST("/vms/{vm}/release", {
+        params: { path: { vm } },
+        body: { to, dryRun },
+      }),
+    );
+  const plan = usePlan({ to }, () => release(true), showPlan);
   async function run() {
     const report = await release(false);
     navigate("/");
@@ -82,7 +88,7 @@ export function ReleaseVmDialog({ vm }: { vm: string }) {
       title={`Release ${vm}`}
       submitLabel="Release"
       command={command("vm release", vm, "--to", to || "DIRECTORY")}
-      ready={ready}
+      plan={plan}
       run={run}
     >
       <TextInput
@@ -90,9 +96,9 @@ export function ReleaseVmDialog({ vm }: { vm: string }) {
         description="The VM continues on standalone qcow2 files there, without Varve."
         required
         data-autofocus
+        name="to"
         {...toInput}
       />
-      {plan}
     </ActionDialog>
   );
 }
@@ -101,15 +107,16 @@ export function MoveDialog({ subject }: { subject: Subject }) {
   const [, navigate] = useLocation();
   const { vm } = subject;
   const path = diskPath(subject.disk);
-  const [to, poolField] = usePoolChoice(path.pool);
+  const [to, poolField] = usePoolChoice({ except: path.pool, name: "to" });
   const [withClones, clonesInput] = useFlag();
   function move(dryRun: boolean) {
     const body = { to, withClones, dryRun };
+    const client = dryRun ? api : longApi;
     return vm
-      ? result(api.POST("/vms/{vm}/move", { params: { path: { vm: vm.name } }, body }))
-      : result(api.POST("/pools/{pool}/disks/{disk}/move", { params: { path }, body }));
+      ? result(client.POST("/vms/{vm}/move", { params: { path: { vm: vm.name } }, body }))
+      : result(client.POST("/pools/{pool}/disks/{disk}/move", { params: { path }, body }));
   }
-  const [ready, plan] = usePlan({ to, withClones }, () => move(true), showPlan);
+  const plan = usePlan({ to, withClones }, () => move(true), showPlan);
   async function run() {
     const report = await move(false);
     if (!vm) navigate(diskUrl(`${to}/${path.disk}`));
@@ -128,12 +135,16 @@ export function MoveDialog({ subject }: { subject: Subject }) {
         ["--pool", to || "POOL"],
         withClones && "--with-clones",
       )}
-      ready={ready}
+      ready={to !== ""}
+      plan={plan}
       run={run}
     >
       {poolField}
-      <Checkbox label="Also move the disks that share layers with it" {...clonesInput} />
-      {plan}
+      <Checkbox
+        label="Also move the disks that share layers with it"
+        name="withClones"
+        {...clonesInput}
+      />
     </ActionDialog>
   );
 }

@@ -4,7 +4,7 @@ import { diskPath } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
 import { size } from "../format/units";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useText } from "../ui/state";
 import { useIoModeChoice } from "./IoModeChoice";
 
@@ -47,12 +47,14 @@ export function DiskSettingsDialog(props: { disk: string; settings: Schemas["Ser
         inputMode="numeric"
         pattern="\d*"
         data-autofocus
+        name="iops"
         {...iopsInput}
       />
       <TextInput
         label="Bandwidth limit"
         placeholder={settings.bytesPerSecond ? size(settings.bytesPerSecond) : "none"}
         description="Bytes per second, such as 100M. Enter 0 to remove the limit."
+        name="bandwidth"
         {...bandwidthInput}
       />
       {ioModeField}

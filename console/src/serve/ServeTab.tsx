@@ -4,7 +4,7 @@ import { api, result, type Schemas } from "../api/client";
 import { diskQuery } from "../api/queries";
 import { size } from "../format/units";
 import type { Subject } from "../subject/subject";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, Facts } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
 import { AttachDialog, DetachDialog } from "./attachDialogs";
@@ -33,13 +33,15 @@ export function ServeTab({ subject }: { subject: Subject }) {
         <Loaded query={exports}>
           {() =>
             served || attachments.length > 0 ? (
-              <Facts
-                rows={[
-                  ["Guest", attachments.map(describe).join("; ") || "none connected"],
-                  ["NBD address", served && <code>{served.uri}</code>],
-                  ["vhost-user socket", served?.vhostSocket && <code>{served.vhostSocket}</code>],
-                ]}
-              />
+              <div className="padded">
+                <Facts
+                  rows={[
+                    ["Guest", attachments.map(describe).join("; ") || "none connected"],
+                    ["NBD address", served && <code>{served.uri}</code>],
+                    ["vhost-user socket", served?.vhostSocket && <code>{served.vhostSocket}</code>],
+                  ]}
+                />
+              </div>
             ) : (
               <Empty title="This disk is not served">
                 A served disk keeps its speed with thousands of snapshots, and can have I/O limits.
@@ -60,16 +62,18 @@ export function ServeTab({ subject }: { subject: Subject }) {
             </ActionButton>
           }
         >
-          <Facts
-            rows={[
-              ["IOPS limit", settings.iops || "none"],
-              [
-                "Bandwidth limit",
-                settings.bytesPerSecond ? `${size(settings.bytesPerSecond)}/s` : "none",
-              ],
-              ["I/O mode", settings.ioMode.effective],
-            ]}
-          />
+          <div className="padded">
+            <Facts
+              rows={[
+                ["IOPS limit", settings.iops || "none"],
+                [
+                  "Bandwidth limit",
+                  settings.bytesPerSecond ? `${size(settings.bytesPerSecond)}/s` : "none",
+                ],
+                ["I/O mode", settings.ioMode.effective],
+              ]}
+            />
+          </div>
         </Card>
       )}
     </>

@@ -1,25 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, Radio, Stack, TextInput } from "@mantine/core";
+
+import { Checkbox, Radio, Stack } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { diskPath } from "../api/address";
 import { api, result } from "../api/client";
+import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import type { Subject } from "../subject/subject";
-import { ActionDialog } from "../ui/dialogs";
-import { useFlag, useText } from "../ui/state";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
+import { useFlag } from "../ui/state";
 
 const RESTART = "Shut the VM down and start it again, so that it uses its new definition.";
 
 function useVmField({ vm }: Subject, description: string) {
-  const [name, input] = useText(vm?.name);
-  return [name, <TextInput key="vm" label="VM" description={description} {...input} />] as const;
+  const names = useQuery(vmsQuery).data?.map(({ name }) => name) ?? [];
+  const options = [{ value: "", label: "None" }, ...names];
+  return useChoice({ label: "VM", name: "vm", description, options, initial: vm?.name });
 }
 
 export function AttachDialog({ subject }: { subject: Subject }) {
   const { disk } = subject;
   const [protocol, setProtocol] = useState("nbd");
   const vhost = protocol === "vhost";
-  const [vm, vmField] = useVmField(subject, "Changes its definition. Leave empty to only export.");
+  const [vm, vmField] = useVmField(
+    subject,
+    "Its definition is changed. Without a VM, the disk is only exported.",
+  );
   async function run() {
     const attached = await result(
       api.POST("/pools/{pool}/disks/{disk}/attach", {
@@ -90,6 +98,7 @@ export function DetachDialog({ subject }: { subject: Subject }) {
       <Checkbox
         label="Disconnect its clients"
         description="A running guest then waits until the disk is attached again."
+        name="force"
         {...forceInput}
       />
     </ActionDialog>

@@ -5,7 +5,8 @@ import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
 import { span } from "../format/units";
 import { useRoleBlock } from "../shell/session";
-import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
@@ -56,19 +57,26 @@ function HookDialog() {
         description="It replaces a hook of the same name."
         required
         data-autofocus
+        name="name"
         {...nameInput}
       />
-      <NativeSelect label="Event" data={EVENTS} {...eventInput} />
+      <NativeSelect label="Event" data={EVENTS} name="on" {...eventInput} />
       <TextInput
         label="Command or URL"
         description="A shell command on the server, or a URL that receives the event as JSON."
         required
+        name="command"
         {...targetInput}
       />
-      <TextInput label="Only for" placeholder="every VM, disk and pool" {...matchInput} />
-      <TextInput label="Time-out" placeholder="60s" {...timeoutInput} />
+      <TextInput
+        label="Only for"
+        placeholder="every VM, disk and pool"
+        name="match"
+        {...matchInput}
+      />
+      <TextInput label="Time-out" placeholder="60s" name="timeout" {...timeoutInput} />
       {on === "before-snapshot" && (
-        <Checkbox label="Take no snapshot if it fails" {...requiredInput} />
+        <Checkbox label="Take no snapshot if it fails" name="required" {...requiredInput} />
       )}
     </ActionDialog>
   );

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-import { NativeSelect } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { poolsQuery } from "../api/queries";
-import { useText } from "../ui/state";
+import { useChoice } from "../ui/choice";
 
-/** The chosen pool, by default the one with the most disks, and the field that chooses it. */
-export function usePoolChoice(except?: string) {
-  const names = (useQuery(poolsQuery).data ?? [])
-    .toSorted((a, b) => b.disks - a.disks)
-    .map((pool) => pool.name)
-    .filter((name) => name !== except);
-  const [chosen, input] = useText();
-  const pool = chosen || names[0] || "";
-  return [
-    pool,
-    <NativeSelect key="pool" label="Pool" data={names} {...input} value={pool} />,
-  ] as const;
+/**
+ * The chosen pool, by default the one with the most disks or else `main`, and the field that chooses it.
+ *
+ * @param avoid a pool that is unlikely to be wanted, and so is listed last
+ */
+export function usePoolChoice({ except = "", avoid = "", name = "pool" } = {}) {
+  const options = useQuery(poolsQuery)
+    .data?.filter((pool) => pool.name !== except)
+    .toSorted(
+      (a, b) =>
+        Number(a.name === avoid) - Number(b.name === avoid) ||
+        b.disks - a.disks ||
+        Number(b.name === "main") - Number(a.name === "main"),
+    )
+    .map((pool) => pool.name);
+  return useChoice({ label: "Pool", name, options });
 }

@@ -2,11 +2,12 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { poolsQuery } from "../api/queries";
+import { message } from "../format/message";
 import { count, sentence, size, span } from "../format/units";
 import { forbidden } from "../subject/subject";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, Tag } from "../ui/page";
-import { Empty, Loaded, message } from "../ui/states";
+import { Empty, Loaded } from "../ui/states";
 import { CreatePoolDialog, ExamineDialog, PoolSettingsDialog, ReleaseDialog } from "./poolDialogs";
 
 function heldText({ bytes, complete }: Schemas["HeldFiles"]): string {

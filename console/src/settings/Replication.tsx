@@ -1,101 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
-
-import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { diskUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command } from "../format/command";
-import { count, size } from "../format/units";
-import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { message } from "../format/message";
+import { count } from "../format/units";
+import { copiesQuery } from "../protection/queries";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
+import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
-import { useFlag, useText } from "../ui/state";
-import { Empty, Loaded, message, Note, Warnings } from "../ui/states";
-import { nameOf, SubjectChoice } from "./SubjectChoice";
+import { Empty, Loaded, Note, Warnings } from "../ui/states";
+import { ReplicateDialog } from "./ReplicateDialog";
+import { nameOf } from "./SubjectChoice";
 
-export function ReplicateDialog(props: { what?: string; to?: string }) {
-  const [what, setWhat] = useState(props.what ?? "");
-  const [to, toInput] = useText(props.to);
-  const [follow, followInput] = useFlag(!props.to);
-  const [memory, memoryInput] = useFlag();
-  const [takeOver, takeOverInput] = useFlag();
-  async function run() {
-    const { copies, failed, warnings } = await result(
-      api.POST("/copies", { body: { what, to, follow, memory: memory || undefined, takeOver } }),
-    );
-    const sent = size(copies.reduce((sum, each) => sum + each.sentBytes, 0));
-    return {
-      text: `Replicated ${copies.length} of ${count(copies.length + failed.length, "disk")} to ${to}; sent ${sent}.`,
-      warnings: [
-        ...failed.map((each) => `${each.disk}: ${each.reason}. ${each.cure}`),
-        ...copies.flatMap((each) => [...each.warnings, ...(each.problem ? [each.problem] : [])]),
-        ...warnings,
-      ],
-    };
-  }
-  return (
-    <ActionDialog
-      title={props.what ? `Replicate ${nameOf(props.what)}` : "Replicate"}
-      submitLabel="Replicate"
-      command={command(
-        "disk send",
-        what || "WHAT",
-        to || "POOL",
-        follow && "--follow",
-        memory && "--memory",
-        takeOver && "--take-over",
-      )}
-      run={run}
-    >
-      {!props.what && <SubjectChoice value={what} onChange={setWhat} />}
-      <TextInput
-        label="Destination"
-        description="Another pool, or HOST:POOL through ssh, which needs the role admin."
-        required
-        data-autofocus
-        {...toInput}
-      />
-      <Checkbox label="Update the replica on every upkeep" {...followInput} />
-      {what.startsWith("vm:") && <Checkbox label="Include saved memory" {...memoryInput} />}
-      <Checkbox
-        label="Take over"
-        description="Makes this host's state current, even if the VM was restored elsewhere."
-        {...takeOverInput}
-      />
-    </ActionDialog>
-  );
-}
+/** The replication of a disk or a VM to one destination. */
+type Target = { what: string; to: string };
 
-function StopDialog({ replica: { disk, to, base } }: { replica: Schemas["Replica"] }) {
-  const what = `disk:${disk}`;
+function StopDialog({ what, to }: Target) {
   async function run() {
     const { warnings } = await result(api.DELETE("/copies", { params: { query: { what, to } } }));
-    return { text: `Stopped replicating ${disk} to ${to}.`, warnings };
+    return { text: `Stopped replicating ${nameOf(what)} to ${to}.`, warnings };
   }
   return (
     <ActionDialog
-      title={`Stop replicating ${disk}`}
+      title={`Stop replicating ${nameOf(what)}`}
       submitLabel="Stop"
       destructive
-      command={command("copy forget", what, to)}
+      command={command("replica forget", what, to)}
       run={run}
     >
       <Note tone="warn">
-        The replica in {to} stays, and is no longer updated.
-        {base && ` The snapshot ${base} is no longer held for it.`}
+        The replica in {to} stays, and is no longer updated. The last snapshot that was sent is no
+        longer held for it.
       </Note>
     </ActionDialog>
   );
 }
 
-async function compare({ disk, to }: Schemas["Replica"]) {
+async function compare({ what, to }: Target) {
   const {
     comparisons,
     ok,
     warnings = [],
-  } = await result(api.POST("/copies/verify", { body: { what: `disk:${disk}`, to } }));
+  } = await result(longApi.POST("/copies/verify", { body: { what, to } }));
   const differences = comparisons
     .filter((each) => !each.equal)
     .flatMap((each) => [
@@ -104,23 +56,46 @@ async function compare({ disk, to }: Schemas["Replica"]) {
     ]);
   return {
     text: ok
-      ? `The replica in ${to} equals ${disk}@${comparisons[0]?.snapshot}.`
+      ? `The replica in ${to} equals ${nameOf(what)}@${comparisons[0]?.snapshot}.`
       : `The replica in ${to} could not be confirmed.`,
+    failed: !ok,
     warnings: [...differences, ...warnings],
   };
 }
 
-function ReplicaRow({ replica }: { replica: Schemas["Replica"] }) {
-  const { disk, to, last, behind, follows, problem, omitted } = replica;
+type RowProps = Target & {
+  copies: Schemas["Replica"][];
+  /** The number of disks that a complete replica has. */
+  disks: number;
+  /** Further buttons. */
+  children?: ReactNode;
+};
+
+/** Shows the state of the disk that is furthest behind. */
+export function ReplicationRow({ what, to, copies, disks, children }: RowProps) {
+  const name = nameOf(what);
+  const problems = [...new Set(copies.flatMap(({ problem }) => problem ?? []))];
+  const behind = Math.max(...copies.map((each) => each.behind));
+  const omitted = Math.max(...copies.map((each) => each.omitted.length));
+  const [last] = copies.map((each) => each.last ?? "").sort();
   return (
     <li>
       <div className="grow">
-        <Link className="name" href={diskUrl(disk)}>
-          {disk}
-        </Link>{" "}
-        to <span className="name">{to}</span>{" "}
-        {problem ? (
+        {what.startsWith("disk:") && (
+          <>
+            <Link className="name" href={diskUrl(name)}>
+              {name}
+            </Link>{" "}
+            to{" "}
+          </>
+        )}
+        <span className="name">{to}</span>{" "}
+        {problems.length > 0 ? (
           <Tag tone="bad">failed</Tag>
+        ) : copies.length < disks ? (
+          <Tag tone="warn">
+            only {copies.length} of {disks} disks
+          </Tag>
         ) : behind > 0 ? (
           <Tag tone="warn">{behind} behind</Tag>
         ) : (
@@ -134,26 +109,32 @@ function ReplicaRow({ replica }: { replica: Schemas["Replica"] }) {
           ) : (
             "Never updated"
           )}{" "}
-          · {follows ? "updated on every upkeep" : "updated only on request"}
-          {omitted.length > 0 &&
-            ` · ${count(omitted.length, "snapshot")} on other branches not sent yet`}
+          ·{" "}
+          {copies.every((each) => each.follows || each.followedElsewhere)
+            ? "updated on every upkeep"
+            : "updated only on request"}
+          {omitted > 0 && ` · ${count(omitted, "snapshot")} on other branches not sent yet`}
         </div>
-        {problem && <Note tone="bad">{message(problem)}</Note>}
+        {problems.map((problem) => (
+          <Note key={problem} tone="bad">
+            {message(problem)}
+          </Note>
+        ))}
       </div>
-      <ActionButton dialog={<ReplicateDialog what={`disk:${disk}`} to={to} />}>Update</ActionButton>
-      <ActionButton
-        command={command("copy verify", `disk:${disk}`, to)}
-        onClick={() => perform(() => compare(replica))}
-      >
-        Compare
-      </ActionButton>
-      <ActionButton dialog={<StopDialog replica={replica} />}>Stop</ActionButton>
+      {children}
+      <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Update</ActionButton>
+      <ActionMenu label={`More actions for the replica of ${name} in ${to}`}>
+        <ActionItem onClick={() => perform(() => compare({ what, to }))}>Compare</ActionItem>
+        <ActionItem destructive dialog={<StopDialog what={what} to={to} />}>
+          Stop replicating
+        </ActionItem>
+      </ActionMenu>
     </li>
   );
 }
 
 export function Replication() {
-  const query = useQuery({ queryKey: ["replicas"], queryFn: () => result(api.GET("/copies")) });
+  const query = useQuery(copiesQuery);
   return (
     <>
       <Warnings of={query.data?.unreadablePools.map((each) => `${each.pool}: ${each.reason}`)} />
@@ -174,7 +155,13 @@ export function Replication() {
             ) : (
               <ul className="rows">
                 {copies.map((each) => (
-                  <ReplicaRow key={`${each.disk} ${each.to}`} replica={each} />
+                  <ReplicationRow
+                    key={`${each.disk} ${each.to}`}
+                    what={`disk:${each.disk}`}
+                    to={each.to}
+                    copies={[each]}
+                    disks={1}
+                  />
                 ))}
               </ul>
             )

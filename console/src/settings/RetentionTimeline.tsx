@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import "./timeline.css";
+import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { api, result } from "../api/client";
 import { STATIC } from "../api/queries";
 import { count, span } from "../format/units";
 import { ErrorNote } from "../ui/states";
 
+const SETTLE_MILLIS = 300;
 const HOUR = 3_600_000;
 const MARKS: [string, number][] = [
   ["1 h", HOUR],
@@ -16,16 +18,21 @@ const MARKS: [string, number][] = [
 ];
 
 /** The snapshots that a retention keeps, on a logarithmic axis of age. */
-export function RetentionTimeline({ keep, every }: { keep: string; every: string }) {
-  const { data, error } = useQuery({
+export function RetentionTimeline(props: { keep: string; every: string }) {
+  const [keep] = useDebouncedValue(props.keep, SETTLE_MILLIS);
+  const [every] = useDebouncedValue(props.every, SETTLE_MILLIS);
+  const enabled = keep !== "" && keep !== "none";
+  const { data, error, isPlaceholderData } = useQuery({
     queryKey: ["retention", keep, every],
     ...STATIC,
+    enabled,
     placeholderData: keepPreviousData,
     queryFn: () =>
       result(
         api.GET("/schedules/retention", { params: { query: { keep, every: every || undefined } } }),
       ),
   });
+  if (!enabled) return null;
   if (error) return <ErrorNote error={error} />;
   const times = data?.snapshots.map((each) => Date.parse(each.taken)) ?? [];
   const ages = times.map((time) => (times[0] ?? time) - time);
@@ -38,7 +45,7 @@ export function RetentionTimeline({ keep, every }: { keep: string; every: string
     ? `Keeps ${count(ages.length, "snapshot")}, back to ${span(oldest)} ago`
     : "Loading";
   return (
-    <svg className="timeline" role="img" aria-label={summary}>
+    <svg className="timeline" role="img" aria-label={summary} aria-busy={isPlaceholderData}>
       <text y="12">{summary}</text>
       <line className="rail" x2="100%" y1="30" y2="30" />
       {ages.map((age) => (

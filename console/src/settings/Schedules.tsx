@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { command } from "../format/command";
+import { message } from "../format/message";
 import { count } from "../format/units";
-import { ActionButton, ActionDialog } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
 import { type Notice, perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
-import { Empty, Loaded, message, Note, Warnings } from "../ui/states";
+import { Empty, Loaded, Note, Warnings } from "../ui/states";
 import { RetentionTimeline } from "./RetentionTimeline";
 import { ScheduleDialog } from "./ScheduleDialog";
 
 export async function runUpkeep(): Promise<Notice> {
-  const { ok, events, warnings } = await result(api.POST("/upkeep", { body: {} }));
+  const { ok, events, warnings } = await result(longApi.POST("/upkeep", { body: {} }));
   const failures = events.filter(({ kind }) => kind === "failed" || kind === "full");
   return {
     text: ok ? "Upkeep finished." : "Upkeep could not do everything.",
+    failed: !ok,
     warnings: [...failures.map((each) => `${each.subject}: ${each.text}`), ...warnings],
   };
 }
@@ -41,7 +46,7 @@ function RemoveDialog({ what, schedule }: { what: string; schedule: Schemas["Sch
   );
 }
 
-function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
+export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
   const { kind, name, keep, every, next, problem } = schedule;
   const what = `${kind}:${name}`;
   const needs = kind === "pool" ? "admin" : "operator";
@@ -68,7 +73,7 @@ function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
       <ActionButton needs={needs} dialog={<RemoveDialog what={what} schedule={schedule} />}>
         Remove
       </ActionButton>
-      {keep !== "none" && <RetentionTimeline keep={keep} every={every} />}
+      <RetentionTimeline keep={keep} every={every} />
     </li>
   );
 }

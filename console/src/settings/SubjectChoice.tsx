@@ -38,7 +38,9 @@ export function SubjectChoice(props: { value: string; onChange: (what: string) =
   return (
     <NativeSelect
       label="VM, disk or pool"
+      name="what"
       required
+      data-autofocus
       data={data}
       value={props.value}
       onChange={(event) => props.onChange(event.target.value)}

@@ -6,8 +6,10 @@ import { api, result, type Schemas } from "../api/client";
 import { poolsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { useRoleBlock } from "../shell/session";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
 import { CommandLine } from "../ui/CommandLine";
-import { ActionButton, ActionDialog, Dialog, openDialog } from "../ui/dialogs";
+import { Dialog, openDialog } from "../ui/dialogs";
 import { Card, Tag, Time } from "../ui/page";
 import { useText } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
@@ -55,7 +57,7 @@ function CreateTokenDialog() {
   );
   return (
     <ActionDialog title="Create a token" submitLabel="Create token" command={line} run={run}>
-      <TextInput label="Name" required data-autofocus {...nameInput} />
+      <TextInput label="Name" required data-autofocus name="name" {...nameInput} />
       <Radio.Group
         label="Role"
         value={role}
@@ -80,6 +82,7 @@ function CreateTokenDialog() {
         label="Expires"
         placeholder="Never"
         description="A duration or a date."
+        name="expires"
         {...expiresInput}
       />
     </ActionDialog>

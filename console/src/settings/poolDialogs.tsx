@@ -4,14 +4,16 @@ import { Checkbox, NativeSelect, Radio, Stack, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { clusterQuery } from "../cluster/queries";
 import { command, option } from "../format/command";
+import { message } from "../format/message";
 import { count, size, span } from "../format/units";
 import { useIoModeChoice } from "../serve/IoModeChoice";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
-import { Loaded, message, Note } from "../ui/states";
+import { Loaded, Note } from "../ui/states";
 
 export function CreatePoolDialog() {
   const [name, nameInput] = useText("main");
@@ -37,13 +39,14 @@ export function CreatePoolDialog() {
       )}
       run={run}
     >
-      <TextInput label="Name" required {...nameInput} />
+      <TextInput label="Name" required name="name" {...nameInput} />
       <TextInput
         label="Directory"
         description="An absolute path on the server."
         placeholder="/srv/varve"
         required
         data-autofocus
+        name="folder"
         {...folderInput}
       />
       <Radio.Group
@@ -64,7 +67,9 @@ export function CreatePoolDialog() {
           />
         </Stack>
       </Radio.Group>
-      {shareable && <Checkbox label="Share it with the cluster's hosts" {...sharedInput} />}
+      {shareable && (
+        <Checkbox label="Share it with the cluster's hosts" name="shared" {...sharedInput} />
+      )}
     </ActionDialog>
   );
 }
@@ -104,24 +109,28 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
         placeholder={pool.undeleteSeconds ? span(pool.undeleteSeconds * 1000) : "none"}
         description="How long deleted snapshots and disks stay recoverable: 24h, 7d or none."
         data-autofocus
+        name="undeleteFor"
         {...undeleteInput}
       />
       <TextInput
         label="Compact above this depth"
         placeholder={`${softDepth ?? "off"}`}
         description="Merge deleted layers into clones that have more layers than this."
+        name="compactDepth"
         {...depthInput}
       />
       <TextInput
         label="Reclaim unreferenced data"
         placeholder={deadPercent ? `${deadPercent}%` : "off"}
         description="Free the blocks that nothing reads when they reach this share, such as 30%."
+        name="compactDead"
         {...deadInput}
       />
       <TextInput
         label="Reserve"
         placeholder="Unchanged"
         description="Free space that imports and merges leave untouched: 20G, 3% or usual."
+        name="reserve"
         {...reserveInput}
       />
       {ioModeField}
@@ -133,6 +142,7 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
           { value: "on", label: "On (the default)" },
           { value: "off", label: "Off" },
         ]}
+        name="autoRefresh"
         {...autoRefreshInput}
       />
     </ActionDialog>
@@ -142,7 +152,7 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
 export function ReleaseDialog({ pool }: { pool: string }) {
   async function run() {
     const done = await result(
-      api.POST("/pools/{pool}/collect", { params: { path: { pool } }, body: {} }),
+      longApi.POST("/pools/{pool}/collect", { params: { path: { pool } }, body: {} }),
     );
     const held = done.heldBytes ? ` ${size(done.heldBytes)} is still held open.` : "";
     const unknown = done.heldBytes === null ? " Some processes could not be inspected." : "";
@@ -168,7 +178,10 @@ export function ReleaseDialog({ pool }: { pool: string }) {
 
 async function examine(pool: string, fix: boolean) {
   const report = await result(
-    api.POST("/pools/{pool}/doctor", { params: { path: { pool } }, body: { fix } }),
+    (fix ? longApi : api).POST("/pools/{pool}/doctor", {
+      params: { path: { pool } },
+      body: { fix },
+    }),
   );
   return report.pools.flatMap((each) => each.ailments);
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import {
   ActionIcon,
   Group,
@@ -7,8 +8,10 @@ import {
   useMantineColorScheme,
 } from "@mantine/core";
 import { IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
+import { useIsFetching } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link, useLocation } from "wouter";
+import { RunningOperations } from "../activity/RunningOperations";
 import type { Schemas } from "../api/client";
 import { useEvents } from "../api/events";
 import { notifyError } from "../ui/notices";
@@ -31,6 +34,20 @@ export function Brand() {
       <img src={logo} alt="" width={26} height={26} />
       Varve
     </Link>
+  );
+}
+
+/** Marks the page while it shows data that is known to be stale. */
+function Updating() {
+  const loading = useIsFetching({
+    predicate: (query) => query.state.data !== undefined && query.isStale(),
+  });
+  return (
+    loading > 0 && (
+      <div className="tag updating" data-tone="info">
+        Updating…
+      </div>
+    )
   );
 }
 
@@ -87,8 +104,10 @@ export function Layout({
             This page may be out of date. It reconnects by itself.
           </Note>
         )}
+        <RunningOperations />
         {children}
       </main>
+      <Updating />
     </>
   );
 }

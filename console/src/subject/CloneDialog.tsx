@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Radio, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { diskPath, snapshotPath } from "../api/address";
-import { api, result } from "../api/client";
+import { result } from "../api/client";
+import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
+import { message } from "../format/message";
 import { count } from "../format/units";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useText } from "../ui/state";
-import { message } from "../ui/states";
 import { forbidden, type Subject, subjectName, usePool } from "./subject";
 
 const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
@@ -36,15 +38,15 @@ export function CloneDialog({
     const params = { path: snapshotPath(disk, snapshot) };
     if (vm) {
       return result(
-        api.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
+        longApi.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
           params: { path: { vm: vm.name, snapshot } },
           body: { name, full, count: many },
         }),
       );
     }
     return full
-      ? result(api.POST(`${SNAPSHOT}/copies`, { params, body: { to: name } }))
-      : result(api.POST(`${SNAPSHOT}/clones`, { params, body: { name, count: many } }));
+      ? result(longApi.POST(`${SNAPSHOT}/copies`, { params, body: { to: name } }))
+      : result(longApi.POST(`${SNAPSHOT}/clones`, { params, body: { name, count: many } }));
   }
 
   async function run() {
@@ -71,6 +73,7 @@ export function CloneDialog({
         required
         data-autofocus
         onFocus={(event) => event.target.select()}
+        name="name"
         {...nameInput}
       />
       <Radio.Group
@@ -98,6 +101,7 @@ export function CloneDialog({
           max={10000}
           required
           withAsterisk={false}
+          name="count"
           {...numberInput}
         />
       )}

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useLocation } from "wouter";
 import { diskPath } from "../api/address";
 import { api, result, resultWith, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { count, size, span } from "../format/units";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
-import { usePool } from "./subject";
+import { disksOf, usePool } from "./subject";
 import { address, type Part, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
+const VM_DISKS = "/vms/{vm}/disks";
 const DAY_SECONDS = 86_400;
 
 /** The grace period of a delete, and the field that chooses it. Undo is on by default. */
@@ -38,6 +41,7 @@ function useGrace(disk: string, possible: boolean) {
           ? "The space is freed after that."
           : "The space is freed now. This cannot be undone."
       }
+      name="grace"
       data-autofocus
       {...input}
     />
@@ -70,11 +74,15 @@ export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
   const [grace, graceField] = useGrace(parts[0]?.disk ?? "", !hasCompute);
 
   async function run() {
-    const report = await result(api.POST("/snapshot-deletions", { body: { snapshots, grace } }));
+    const report = await result(
+      longApi.POST("/snapshot-deletions", { body: { snapshots, grace } }),
+    );
     onDeleted();
+    const memoryBytes = report.failure ? 0 : (query.data?.memoryBytes ?? 0);
     const recoverable = !report.failure && report.deletions.every((each) => each.until);
     return {
-      text: `Deleted ${report.failure ? `only ${report.deletions.map((each) => each.deleted).join(", ")}` : what}. ${outcome(report.deletions, report.freedBytes)}`,
+      text: `Deleted ${report.failure ? `only ${report.deletions.map((each) => each.deleted).join(", ")}` : what}. ${outcome(report.deletions, report.freedBytes + memoryBytes)}`,
+      failed: Boolean(report.failure),
       warnings: [
         ...(report.failure ? [report.failure.detail] : []),
         ...report.jobs.flatMap((job) =>
@@ -99,7 +107,9 @@ export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
       run={run}
     >
       <Loaded query={query}>
-        {({ previews }) => <DeletePreview previews={previews} detailed />}
+        {({ previews, memoryBytes }) => (
+          <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />
+        )}
       </Loaded>
       {graceField}
     </ActionDialog>
@@ -123,7 +133,7 @@ export function DeleteDiskDialog({ disk }: { disk: string }) {
   async function run() {
     const done = await resultWith(
       "how",
-      api.DELETE(DISK, { params: { path, query: { withSnapshots: true, grace } } }),
+      longApi.DELETE(DISK, { params: { path, query: { withSnapshots: true, grace } } }),
     );
     navigate("/");
     return {
@@ -155,6 +165,73 @@ export function DeleteDiskDialog({ disk }: { disk: string }) {
         )}
       </Loaded>
       {graceField}
+    </ActionDialog>
+  );
+}
+
+export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
+  const [, navigate] = useLocation();
+  const [grace, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
+  const [undefine, undefineInput] = useFlag();
+  const path = { vm: vm.name };
+  const query = useQuery({
+    queryKey: ["delete-vm-preview", vm.name],
+    gcTime: 0,
+    queryFn: () =>
+      resultWith("previews", api.DELETE(VM_DISKS, { params: { path, query: { dryRun: true } } })),
+  });
+
+  async function run() {
+    const done = await resultWith(
+      "deletions",
+      longApi.DELETE(VM_DISKS, { params: { path, query: { grace, undefine } } }),
+    );
+    if (done.failure)
+      return {
+        text: `Deleted only a part of ${vm.name}.`,
+        failed: true,
+        warnings: [done.failure.detail],
+      };
+    navigate("/");
+    return {
+      text: `Deleted ${vm.name}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
+      warnings: [
+        ...(done.undefineCommand ? [`To delete its definition too: ${done.undefineCommand}`] : []),
+        ...heldWarning(done.heldBytes),
+        ...(done.warnings ?? []),
+      ],
+    };
+  }
+
+  return (
+    <ActionDialog
+      title={`Delete ${vm.name} with its disks and snapshots`}
+      submitLabel="Delete"
+      destructive
+      command={command("vm delete", vm.name, option("--grace", grace), undefine && "--undefine")}
+      ready={query.isSuccess}
+      run={run}
+    >
+      <Loaded query={query}>
+        {({ previews, memoryBytes, excluded }) => (
+          <>
+            <Note tone="bad">
+              Deletes {previews.map(({ disk }) => disk).join(", ")}. Replicas stay
+              {excluded.map(({ source }) => `, and so does ${source}`)}.
+            </Note>
+            <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />
+          </>
+        )}
+      </Loaded>
+      {graceField}
+      {!vm.address.startsWith("qmp:") && (
+        <Checkbox
+          label="Also delete its libvirt definition"
+          name="undefine"
+          description="With its UEFI variables and TPM state. An undo recovers only the disks."
+          {...undefineInput}
+        />
+      )}
     </ActionDialog>
   );
 }

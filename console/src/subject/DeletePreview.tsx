@@ -2,9 +2,9 @@
 import { Stack } from "@mantine/core";
 import { queryOptions } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
+import { message } from "../format/message";
 import { count, exactSize, size } from "../format/units";
 import { Bytes, Facts } from "../ui/page";
-import { message } from "../ui/states";
 
 type Preview = Schemas["DeletionPreview"];
 
@@ -31,11 +31,13 @@ function describe({
   return `Merge ${what} into ${into}: copies ${size(movedBytes)}, frees ${size(freedBytes)}.`;
 }
 
+type Props = { previews: Preview[]; memoryBytes?: number; detailed?: boolean };
+
 /** What a delete frees and moves. With `detailed`, or if it frees nothing, also its steps. */
-export function DeletePreview({ previews, detailed }: { previews: Preview[]; detailed?: boolean }) {
+export function DeletePreview({ previews, memoryBytes = 0, detailed }: Props) {
   const sum = (field: (preview: Preview) => number) =>
     previews.reduce((total, each) => total + field(each), 0);
-  const freed = sum((each) => each.freedBytes);
+  const freed = sum((each) => each.freedBytes) + memoryBytes;
   const inFile = sum((each) => each.freedInFileBytes);
   const steps = previews.flatMap((each) => each.steps.map(describe));
   const lines = [
@@ -43,7 +45,7 @@ export function DeletePreview({ previews, detailed }: { previews: Preview[]; det
     ...(steps.length > MOST_LINES ? [`${count(steps.length - MOST_LINES, "more step")}.`] : []),
     // The dialog has its own field for the grace period.
     ...previews.flatMap((each) =>
-      each.notes.filter((note) => !note.includes("--grace")).map(message),
+      each.notes.filter((note) => !note.includes("--grace")).map((note) => message(note)),
     ),
   ];
   return (
@@ -59,6 +61,7 @@ export function DeletePreview({ previews, detailed }: { previews: Preview[]; det
       </div>
       <Facts
         rows={[
+          ["Of that, saved memory", memoryBytes > 0 && <Bytes key="memory" value={memoryBytes} />],
           ["Data that merges copy", <Bytes key="moved" value={sum((each) => each.movedBytes)} />],
           ["Freed inside the image", inFile > 0 && <Bytes key="inside" value={inFile} />],
         ]}

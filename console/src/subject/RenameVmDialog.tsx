@@ -4,7 +4,7 @@ import { useLocation } from "wouter";
 import { vmUrl } from "../api/address";
 import { api, result } from "../api/client";
 import { command } from "../format/command";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useText } from "../ui/state";
 
 export function RenameVmDialog({ vm }: { vm: string }) {
@@ -28,6 +28,7 @@ export function RenameVmDialog({ vm }: { vm: string }) {
         description="Its disks and its libvirt domain keep their names."
         required
         data-autofocus
+        name="name"
         {...nameInput}
       />
     </ActionDialog>

@@ -4,14 +4,15 @@ import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath, snapshotPath } from "../api/address";
 import { api, result, resultWith, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { size, span } from "../format/units";
 import { useRoleBlock } from "../shell/session";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { disksWith, isRunning, type Subject, subjectName, vmSnapshot } from "./subject";
-import { nameFromTime } from "./TakeDialog";
+import { useNameFromTime } from "./TakeDialog";
 
 const REVERT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/revert";
 
@@ -91,19 +92,19 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
     queryFn: () => preview(subject, name),
   });
   const [keep, keepInput] = useFlag(true);
-  const [keepName, keepNameInput] = useText(nameFromTime("before-revert"));
+  const [keepName, keepNameInput] = useText(useNameFromTime("before-revert"));
   const keepAs = keep ? keepName : undefined;
 
   async function run() {
     const { warnings } = vm
       ? await result(
-          api.POST(VM_REVERT, {
+          longApi.POST(VM_REVERT, {
             params: { path: { vm: vm.name, snapshot: name } },
             body: { keepAs, restart, resume, restoreDefinition },
           }),
         )
       : await result(
-          api.POST(REVERT, { params: { path: snapshotPath(disk, name) }, body: { keepAs } }),
+          longApi.POST(REVERT, { params: { path: snapshotPath(disk, name) }, body: { keepAs } }),
         );
     return {
       text: `Reverted to ${name}.${keepAs ? ` The previous state is ${keepAs}.` : ""}`,
@@ -140,11 +141,24 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
           snapshot.
         </Note>
       )}
-      <Checkbox label="Keep the current state as a snapshot" data-autofocus {...keepInput} />
-      {keep && <TextInput label="Name of that snapshot" required {...keepNameInput} />}
-      {hasMemory && <Checkbox label="Resume from the snapshot's memory" {...resumeInput} />}
+      <Checkbox
+        label="Keep the current state as a snapshot"
+        data-autofocus
+        name="keep"
+        {...keepInput}
+      />
+      {keep && (
+        <TextInput label="Name of that snapshot" required name="keepAs" {...keepNameInput} />
+      )}
+      {hasMemory && (
+        <Checkbox label="Resume from the snapshot's memory" name="resume" {...resumeInput} />
+      )}
       {libvirt && !notAdmin && (
-        <Checkbox label="Also restore the VM's definition" {...definitionInput} />
+        <Checkbox
+          label="Also restore the VM's definition"
+          name="restoreDefinition"
+          {...definitionInput}
+        />
       )}
     </ActionDialog>
   );

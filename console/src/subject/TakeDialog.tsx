@@ -1,22 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, Radio, Stack, TextInput } from "@mantine/core";
+import { IconCamera } from "@tabler/icons-react";
 import { useState } from "react";
 import { diskPath } from "../api/address";
-import { api, result } from "../api/client";
+import { result } from "../api/client";
+import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
-import { ActionDialog } from "../ui/dialogs";
+import { message } from "../format/message";
+import { ActionButton } from "../ui/ActionButton";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
-import { message, Note } from "../ui/states";
+import { Note } from "../ui/states";
 import { forbidden, isRunning, type Subject, subjectName, usePool } from "./subject";
 
-/** A snapshot name from the local time, such as `manual-20260131-142500`. */
-export function nameFromTime(prefix: string): string {
-  return `${prefix}-${new Date().toLocaleString("sv").replace(/[-:]/g, "").replace(" ", "-")}`;
+/** A snapshot name from the local time at which the dialog opened: `manual-20260131-142500`. */
+export function useNameFromTime(prefix: string): string {
+  const [opened] = useState(() => new Date());
+  return `${prefix}-${opened.toLocaleString("sv").replace(/[-:]/g, "").replace(" ", "-")}`;
 }
 
-export function TakeDialog({ subject }: { subject: Subject }) {
+export function TakeButton({ subject }: { subject: Subject }) {
+  return (
+    <ActionButton
+      size="sm"
+      variant="filled"
+      leftSection={<IconCamera size={16} />}
+      dialog={<TakeDialog subject={subject} />}
+    >
+      Take snapshot
+    </ActionButton>
+  );
+}
+
+function TakeDialog({ subject }: { subject: Subject }) {
   const { vm, disk } = subject;
-  const [name, nameInput] = useText(nameFromTime("manual"));
+  const [name, nameInput] = useText(useNameFromTime("manual"));
   const [description, descriptionInput] = useText();
   const [expires, expiresInput] = useText();
   const [quiesce, quiesceInput] = useFlag();
@@ -31,13 +50,13 @@ export function TakeDialog({ subject }: { subject: Subject }) {
     const body = { name, description: description || undefined, expires: expires || undefined };
     const { warnings } = vm
       ? await result(
-          api.POST("/vms/{vm}/snapshots", {
+          longApi.POST("/vms/{vm}/snapshots", {
             params: { path: { vm: vm.name } },
             body: { ...body, quiesce, memory },
           }),
         )
       : await result(
-          api.POST("/pools/{pool}/disks/{disk}/snapshots", {
+          longApi.POST("/pools/{pool}/disks/{disk}/snapshots", {
             params: { path: diskPath(disk) },
             body: { ...body, kind: compute ? "compute" : "auto" },
           }),
@@ -66,13 +85,15 @@ export function TakeDialog({ subject }: { subject: Subject }) {
         required
         data-autofocus
         onFocus={(event) => event.target.select()}
+        name="name"
         {...nameInput}
       />
-      <TextInput label="Description" {...descriptionInput} />
+      <TextInput label="Description" name="description" {...descriptionInput} />
       <TextInput
         label="Expires"
         placeholder="Never"
         description="A duration or a date: 72h, 30d, 2027-06-30."
+        name="expires"
         {...expiresInput}
       />
       {vm ? (
@@ -81,12 +102,14 @@ export function TakeDialog({ subject }: { subject: Subject }) {
             label="Freeze the guest's file systems"
             description={stopped ?? "Needs the QEMU guest agent."}
             disabled={Boolean(stopped) || memory}
+            name="quiesce"
             {...quiesceInput}
           />
           <Checkbox
             label="Save the memory too"
-            description={stopped ?? "After a revert, varve vm resume continues from it."}
+            description={stopped ?? "A revert can then resume the guest from it."}
             disabled={Boolean(stopped) || quiesce}
+            name="memory"
             {...memoryInput}
           />
           {noStorage && (

@@ -2,7 +2,7 @@
 import { TextInput } from "@mantine/core";
 import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
-import { ActionDialog } from "../ui/dialogs";
+import { ActionDialog } from "../ui/ActionDialog";
 import { useText } from "../ui/state";
 import { Note } from "../ui/states";
 import { address, forEachPart, type Part } from "./undo";
@@ -39,6 +39,7 @@ export function HoldDialog({ name, parts }: Props) {
         label="Reason"
         description="Nobody can delete a held snapshot, and schedules keep it."
         data-autofocus
+        name="reason"
         {...reasonInput}
       />
     </ActionDialog>
@@ -90,6 +91,7 @@ export function RenameDialog({ name, parts }: Props) {
         required
         data-autofocus
         onFocus={(event) => event.target.select()}
+        name="name"
         {...nameInput}
       />
     </ActionDialog>
@@ -118,11 +120,12 @@ export function DescribeDialog({
   );
   return (
     <ActionDialog title={`Describe ${name}`} submitLabel="Save" command={line} run={run}>
-      <TextInput label="Description" data-autofocus {...descriptionInput} />
+      <TextInput label="Description" data-autofocus name="description" {...descriptionInput} />
       <TextInput
         label="Expires"
         placeholder="Unchanged"
         description="72h, 30d, 2027-06-30, or never."
+        name="expires"
         {...expiresInput}
       />
     </ActionDialog>

@@ -11,11 +11,6 @@ export function subjectName({ disk, vm }: Subject): string {
   return vm?.name ?? disk;
 }
 
-/** The subject as schedules and replication name it. */
-export function subjectReference({ disk, vm }: Subject): string {
-  return vm ? `vm:${vm.name}` : `disk:${disk}`;
-}
-
 export function disksOf(vm: Schemas["Vm"]): string[] {
   return [...new Set(vm.disks.flatMap(({ disk }) => disk ?? []))];
 }
@@ -33,7 +28,7 @@ export function disksWith(subject: Subject, name: string): string[] {
   return [...new Set([subject.disk, ...attached, ...snapshot.detachedDisks])];
 }
 
-export function isRunning({ vm }: Subject): boolean {
+export function isRunning({ vm }: Partial<Subject>): boolean {
   return vm?.status === "running" || vm?.status === "paused" || vm?.status === "waiting";
 }
 

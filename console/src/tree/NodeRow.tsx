@@ -10,7 +10,7 @@ import { span, timestamp } from "../format/units";
 import { type Subject, vmSnapshot } from "../subject/subject";
 import { ConsistencyTag } from "../subject/tags";
 import { address, type Part, undeleteSnapshots } from "../subject/undo";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Bytes, Tag, Time } from "../ui/page";
 import type { Marker } from "./Lanes";
@@ -114,11 +114,17 @@ function detail({ node, author }: Props): string {
   return node.remark?.description ? `${taken} · ${node.remark.description}` : taken;
 }
 
+function freedIfDeleted({ node, subject }: Props): number | undefined {
+  const layers = node.account?.freedIfDeletedBytes;
+  if (layers === null || layers === undefined) return undefined;
+  return layers + (vmSnapshot(subject, node.name)?.memoryBytes ?? 0);
+}
+
 export function NodeRow(props: Props) {
   const { node, subject, recoverable, onSelect } = props;
   const own = isOwnSnapshot(node, subject);
   return (
-    <li>
+    <li aria-current={node.youAreHere || undefined}>
       <div className="pick">
         {own && (
           <Checkbox
@@ -156,7 +162,7 @@ export function NodeRow(props: Props) {
             Undo
           </ActionButton>
         ) : (
-          own && <Bytes value={node.account?.freedIfDeletedBytes} />
+          own && <Bytes value={freedIfDeleted(props)} />
         )}
       </div>
     </li>

@@ -3,8 +3,11 @@
 import { CloseButton, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
+import { message } from "../format/message";
 import { count, timestamp } from "../format/units";
-import { BootTestDialog, BootTestTag, verificationsQuery } from "../protection/BootTests";
+import { BootTestDialog } from "../protection/BootTestDialog";
+import { BootTestTag } from "../protection/BootTests";
+import { verificationsQuery } from "../protection/queries";
 import { CloneDialog } from "../subject/CloneDialog";
 import { DefinitionDialog } from "../subject/DefinitionDialog";
 import { DeleteSnapshotsDialog } from "../subject/DeleteDialog";
@@ -14,9 +17,9 @@ import { RevertDialog } from "../subject/RevertDialog";
 import { disksWith, type Subject, vmSnapshot } from "../subject/subject";
 import { CONSISTENCY } from "../subject/tags";
 import { address, type Part } from "../subject/undo";
-import { ActionButton } from "../ui/dialogs";
+import { ActionButton } from "../ui/ActionButton";
 import { Bytes, Card, Facts } from "../ui/page";
-import { Loaded, message, Note } from "../ui/states";
+import { Loaded, Note } from "../ui/states";
 import { type Node, origin } from "./NodeRow";
 
 type Snapshot = Node & { name: string };
@@ -197,7 +200,11 @@ export function SelectionPanel({ subject, nodes, selected, authors, onClear }: P
         {blocked ? (
           <Note tone="warn">{blocked}</Note>
         ) : (
-          <Loaded query={preview}>{({ previews }) => <DeletePreview previews={previews} />}</Loaded>
+          <Loaded query={preview}>
+            {({ previews, memoryBytes }) => (
+              <DeletePreview previews={previews} memoryBytes={memoryBytes} />
+            )}
+          </Loaded>
         )}
         <ActionButton
           size="sm"

@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 import "./tree.css";
-import { Button } from "@mantine/core";
+import { Button, TextInput } from "@mantine/core";
+import { IconSearch } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { useRef, useState } from "react";
+import { type ReactNode, useEffect, useRef, useState } from "react";
 import { diskPath } from "../api/address";
 import { api, result } from "../api/client";
 import { treeQuery } from "../api/queries";
+import { message } from "../format/message";
 import { count, timestamp } from "../format/units";
 import { disksOf, type Subject, subjectName } from "../subject/subject";
 import { Bytes, Card } from "../ui/page";
 import { useUrlState } from "../ui/state";
-import { Loaded, message, Note } from "../ui/states";
+import { Loaded, Note } from "../ui/states";
 import { Lanes } from "./Lanes";
 import { layOut, passingLanes } from "./layout";
 import { isOwnSnapshot, markerOf, type Node, NodeRow } from "./NodeRow";
 import { SelectionPanel } from "./SelectionPanel";
+import { search } from "./search";
 import { decodeSelection, encodeSelection } from "./selection";
 
 const REVEAL = 100;
+/** A tree with more rows scrolls inside its card. */
+const LONG = 24;
+const MOST_FOUND = 100;
 
 /** Who took each snapshot, as far as the recent audit log tells. */
 function useAuthors(subject: Subject): Map<string, string> {
@@ -47,6 +53,18 @@ function useDeleted(subject: Subject) {
   return data?.deleted.filter((each) => disks.includes(each.disk)) ?? [];
 }
 
+/** Scrolls a long list to the selection or the current state, when the list appears. */
+function useInitialScroll(enabled: boolean) {
+  const list = useRef<HTMLOListElement>(null);
+  useEffect(() => {
+    const row = list.current?.querySelector<HTMLElement>("li:has(:checked), li[aria-current]");
+    const top = enabled && row ? row.offsetTop - (list.current?.clientHeight ?? 0) / 2 : 0;
+    list.current?.scrollTo({ top });
+    if (enabled) row?.scrollIntoView({ block: "nearest" });
+  }, [enabled]);
+  return list;
+}
+
 function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
   const [params, change] = useUrlState();
   const [revealed, setRevealed] = useState<Record<string, number>>({});
@@ -68,9 +86,13 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
     revealed: (group) => revealed[group] ?? 0,
   });
   const passing = passingLanes(rows);
+  const text = params.get("search") ?? "";
+  const found = text.trim() ? search(selectable, text) : undefined;
+  const long = rows.length > LONG;
+  const list = useInitialScroll(long && !found);
 
   function select(name: string, how: "only" | "toggle" | "range") {
-    const shown = rows.flatMap((row) => (row.kind === "node" ? row.node : row.hidden));
+    const shown = found ?? rows.flatMap((row) => (row.kind === "node" ? row.node : row.hidden));
     const order = shown.filter((node) => isOwnSnapshot(node, subject)).map((node) => node.name);
     const ends = [order.indexOf(anchor.current ?? name), order.indexOf(name)];
     anchor.current = name;
@@ -83,14 +105,49 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
       );
   }
 
-  const all = names.length > 1 && (
-    <Button
-      variant="subtle"
-      size="xs"
-      onClick={() => setSelection(selection.size > 0 ? [] : names)}
-    >
-      {selection.size > 0 ? "Clear selection" : "Select all"}
-    </Button>
+  function nodeRow(node: Node, lanes: ReactNode) {
+    const { id, name, recoverable, disk } = node;
+    const own = disk === subject.disk;
+    return (
+      <NodeRow
+        key={id}
+        node={node}
+        subject={subject}
+        lanes={lanes}
+        selected={selection.has(name ?? "")}
+        author={own ? authors.get(name ?? "") : undefined}
+        recoverable={deleted.filter(
+          (each) =>
+            own &&
+            each.name === recoverable?.name &&
+            (each.disk !== disk || each.until === recoverable.until),
+        )}
+        onSelect={(how) => select(name ?? "", how)}
+      />
+    );
+  }
+
+  const actions = (names.length > 1 || text !== "") && (
+    <>
+      <Button
+        variant="subtle"
+        size="xs"
+        onClick={() =>
+          setSelection(selection.size > 0 ? [] : (found?.map((node) => node.name) ?? names))
+        }
+      >
+        {selection.size > 0 ? "Clear selection" : found ? "Select all matches" : "Select all"}
+      </Button>
+      <TextInput
+        type="search"
+        size="xs"
+        aria-label="Search snapshots"
+        placeholder="Name, description or date"
+        leftSection={<IconSearch size={14} />}
+        value={text}
+        onChange={(event) => change({ search: event.target.value })}
+      />
+    </>
   );
   return (
     <div className={selection.size > 0 ? "with-panel selecting" : "with-panel"}>
@@ -100,81 +157,67 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
             ? `${count(names.length, "snapshot")} of ${subject.disk}`
             : "No snapshots yet"
         }
-        actions={all}
+        actions={actions}
       >
         <div className="tree-head muted small" aria-hidden>
           <span className="wide-only">On host</span>
           <span>Delete frees</span>
         </div>
-        <ol className="tree" aria-label="Snapshot tree">
-          {rows.map((row, index) => {
-            const marker =
-              row.kind === "node" ? markerOf(row.node) : row.kind === "clones" ? "disk" : "none";
-            const lanes = <Lanes row={row} passing={passing[index] ?? []} marker={marker} />;
-            if (row.kind === "node") {
-              const { name, recoverable, disk } = row.node;
-              return (
-                <NodeRow
-                  key={row.key}
-                  node={row.node}
-                  subject={subject}
-                  lanes={lanes}
-                  selected={selection.has(name ?? "")}
-                  author={disk === subject.disk ? authors.get(name ?? "") : undefined}
-                  recoverable={
-                    disk === subject.disk
-                      ? deleted.filter(
-                          (each) =>
-                            each.name === recoverable?.name &&
-                            (each.disk !== disk || each.until === recoverable.until),
-                        )
-                      : []
-                  }
-                  onSelect={(how) => select(name ?? "", how)}
-                />
+        <ol ref={list} className={long ? "tree long" : "tree"} aria-label="Snapshot tree">
+          {found?.slice(0, MOST_FOUND).map((node) => nodeRow(node, null))}
+          {found && (
+            <li className="muted small">
+              {count(found.length, "match", "matches")}
+              {found.length > MOST_FOUND && `, of which these are the newest ${MOST_FOUND}`}
+            </li>
+          )}
+          {!found &&
+            rows.map((row, index) => {
+              const marker =
+                row.kind === "node" ? markerOf(row.node) : row.kind === "clones" ? "disk" : "none";
+              const lanes = <Lanes row={row} passing={passing[index] ?? []} marker={marker} />;
+              if (row.kind === "node") return nodeRow(row.node, lanes);
+              const chosen = row.hidden.filter(
+                (node) => isOwnSnapshot(node, subject) && selection.has(node.name),
+              ).length;
+              const times = [row.hidden[0], row.hidden.at(-1)].map(
+                (node) => node && timestamp(node.created),
               );
-            }
-            const chosen = row.hidden.filter(
-              (node) => isOwnSnapshot(node, subject) && selection.has(node.name),
-            ).length;
-            const times = [row.hidden[0], row.hidden.at(-1)].map(
-              (node) => node && timestamp(node.created),
-            );
-            return (
-              <li key={row.key}>
-                <div className="pick" />
-                {lanes}
-                <div className="grow">
-                  <div>
-                    <Button
-                      variant="light"
-                      size="compact-xs"
-                      onClick={() =>
-                        setRevealed({ ...revealed, [row.key]: (revealed[row.key] ?? 0) + REVEAL })
-                      }
-                    >
-                      {count(
-                        row.hidden.length,
-                        row.kind === "run" ? "more snapshot" : "more clone",
+              return (
+                <li key={row.key}>
+                  <div className="pick" />
+                  {lanes}
+                  <div className="grow">
+                    <div>
+                      <Button
+                        variant="light"
+                        size="compact-xs"
+                        onClick={() =>
+                          setRevealed({ ...revealed, [row.key]: (revealed[row.key] ?? 0) + REVEAL })
+                        }
+                      >
+                        {count(
+                          row.hidden.length,
+                          row.kind === "run" ? "more snapshot" : "more clone",
+                        )}
+                      </Button>
+                      {row.kind === "run" && (
+                        <span className="muted small">
+                          {times.join(" to ")}
+                          {chosen > 0 && `, ${chosen} selected`}
+                        </span>
                       )}
-                    </Button>
-                    {row.kind === "run" && (
-                      <span className="muted small">
-                        {times.join(" to ")}
-                        {chosen > 0 && `, ${chosen} selected`}
-                      </span>
-                    )}
+                    </div>
                   </div>
-                </div>
-                <div className="amount muted wide-only">
-                  <Bytes
-                    value={row.hidden.reduce((sum, node) => sum + node.space.allocatedBytes, 0)}
-                  />
-                </div>
-                <div className="amount" />
-              </li>
-            );
-          })}
+                  <div className="amount muted wide-only">
+                    <Bytes
+                      value={row.hidden.reduce((sum, node) => sum + node.space.allocatedBytes, 0)}
+                    />
+                  </div>
+                  <div className="amount" />
+                </li>
+              );
+            })}
         </ol>
       </Card>
       <SelectionPanel

@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Button, type ButtonProps, Group, Modal, Stack, Tooltip } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
-import { Fragment, type ReactNode, useEffect, useId } from "react";
-import type { Schemas } from "../api/client";
-import { refresh } from "../api/queries";
-import { useRoleBlock } from "../shell/session";
-import { CommandLine } from "./CommandLine";
-import { type Notice, notify, notifyError } from "./notices";
-import { ErrorNote } from "./states";
+import { Modal } from "@mantine/core";
+import { Fragment, type ReactNode, useEffect } from "react";
 import { createStore } from "./store";
 
 type Open = { key: number; dialog: ReactNode; opener: Element | null };
@@ -39,6 +32,11 @@ export function closeDialog() {
   });
 }
 
+/** Identifies the dialog that is open now. */
+export const openDialogKey = () => store.get()?.key;
+
+export const useIsDialogOpen = () => store.useValue() !== null;
+
 export function Dialogs() {
   const open = store.useValue();
   useEffect(() => () => store.update(() => null), []);
@@ -67,121 +65,5 @@ export function Dialog({ title, children }: { title: string; children: ReactNode
         <Modal.Body>{children}</Modal.Body>
       </Modal.Content>
     </Modal.Root>
-  );
-}
-
-type ActionDialogProps = {
-  title: string;
-  /** The label of the button that runs it. */
-  submitLabel: string;
-  command: string;
-  destructive?: boolean;
-  /** False while the consequence of the action is not on the screen. */
-  ready?: boolean;
-  run: () => Promise<Notice>;
-  children?: ReactNode;
-};
-
-/** A form that runs one action, and shows the equivalent command. */
-export function ActionDialog({
-  title,
-  submitLabel,
-  command,
-  destructive,
-  ready = true,
-  run,
-  children,
-}: ActionDialogProps) {
-  const key = lastKey;
-  const isOpen = () => {
-    let open = false;
-    store.update((now) => {
-      open = now?.key === key;
-      return now;
-    });
-    return open;
-  };
-  const action = useMutation({
-    mutationFn: run,
-    onSuccess: (notice) => {
-      if (isOpen()) closeDialog();
-      notify(notice);
-    },
-    // The user may have closed the dialog while a long action ran.
-    onError: (error) => isOpen() || notifyError(error),
-    onSettled: () => void refresh(),
-  });
-  return (
-    <Dialog title={title}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (ready && !action.isPending) action.mutate();
-        }}
-      >
-        <Stack>
-          {children}
-          <CommandLine text={command} />
-          {action.error && <ErrorNote error={action.error} />}
-          <Group justify="flex-end" gap="xs">
-            <Button variant="default" onClick={closeDialog}>
-              {action.isPending ? "Continue in the background" : "Cancel"}
-            </Button>
-            <Button
-              type="submit"
-              color={destructive ? "red" : "teal"}
-              disabled={!ready}
-              loading={action.isPending}
-            >
-              {submitLabel}
-            </Button>
-          </Group>
-        </Stack>
-      </form>
-    </Dialog>
-  );
-}
-
-type ActionButtonProps = ButtonProps & {
-  needs?: Schemas["Role"];
-  /** Why the action is not possible now, and the fix. */
-  blocked?: string | false | null | undefined;
-  /** Shown as a tooltip for an action that has no dialog. */
-  command?: string;
-  dialog?: ReactNode;
-  onClick?: () => void;
-  "aria-label"?: string;
-};
-
-/** A button that stays focusable while it is disabled, and then gives the reason. */
-export function ActionButton({
-  needs = "operator",
-  blocked,
-  command,
-  dialog,
-  onClick,
-  ...button
-}: ActionButtonProps) {
-  const reason = useRoleBlock(needs) ?? (blocked || undefined);
-  const id = useId();
-  return (
-    <>
-      <Tooltip label={reason ?? <code>{command}</code>} disabled={!reason && !command}>
-        <Button
-          variant="default"
-          size="xs"
-          {...button}
-          data-disabled={reason ? true : undefined}
-          aria-disabled={Boolean(reason)}
-          aria-describedby={reason ? id : undefined}
-          onClick={reason ? undefined : (onClick ?? (() => openDialog(dialog)))}
-        />
-      </Tooltip>
-      {reason && (
-        <span id={id} hidden>
-          {reason}
-        </span>
-      )}
-    </>
   );
 }

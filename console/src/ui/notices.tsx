@@ -2,13 +2,15 @@
 import { Button, CloseButton } from "@mantine/core";
 import { ApiError } from "../api/client";
 import { refresh } from "../api/queries";
+import { type Labels, message } from "../format/message";
 import type { Tone } from "./page";
-import { message } from "./states";
 import { createStore } from "./store";
 
 /** What an action did. */
 export type Notice = {
   text: string;
+  /** True if the action did not achieve its purpose. */
+  failed?: boolean;
   warnings?: string[] | undefined;
   undo?: (() => Promise<Notice>) | undefined;
 };
@@ -25,15 +27,17 @@ function dismiss(id: number) {
 }
 
 /** A notice with a warning or an undo button stays until it is closed. */
-export function notify(notice: Notice, tone: Tone = notice.warnings?.length ? "warn" : "good") {
+export function notify(notice: Notice, labels?: Labels) {
   const id = ++lastId;
-  store.update((all) => [...all.slice(1 - MOST), { ...notice, id, tone }]);
+  const warnings = [...new Set(notice.warnings)].map((each) => message(each, labels));
+  const tone: Tone = notice.failed ? "bad" : warnings.length > 0 ? "warn" : "good";
+  store.update((all) => [...all.slice(1 - MOST), { ...notice, warnings, id, tone }]);
   if (tone === "good" && !notice.undo) setTimeout(() => dismiss(id), VISIBLE_MILLIS);
 }
 
-export function notifyError(error: Error) {
-  const cure = error instanceof ApiError ? error.cure : undefined;
-  notify({ text: message(error.message), warnings: cure ? [cure] : [] }, "bad");
+export function notifyError(error: Error, labels?: Labels) {
+  const warnings = error instanceof ApiError && error.cure ? [error.cure] : [];
+  notify({ text: message(error.message, labels), failed: true, warnings }, labels);
 }
 
 /** Runs an action that needs no confirmation, and reports its outcome. */
@@ -50,7 +54,7 @@ export function Notices() {
             {text}
             {warnings?.map((warning) => (
               <div key={warning} className="muted small">
-                {message(warning)}
+                {warning}
               </div>
             ))}
           </div>

@@ -2,17 +2,19 @@
 import { type ChangeEvent, useState } from "react";
 import { useSearchParams } from "wouter";
 
-/** The state of a text input, and the properties that bind it. */
+/** The state of a text input, and the properties that bind it. It follows `initial` until edited. */
 export function useText(initial = "") {
-  const [value, setValue] = useState(initial);
+  const [edited, setValue] = useState<string>();
+  const value = edited ?? initial;
   const onChange = (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) =>
     setValue(event.target.value);
   return [value.trim(), { value, onChange }] as const;
 }
 
-/** The state of a checkbox, and the properties that bind it. */
+/** The same for a checkbox. */
 export function useFlag(initial = false) {
-  const [checked, setChecked] = useState(initial);
+  const [edited, setChecked] = useState<boolean>();
+  const checked = edited ?? initial;
   const onChange = (event: ChangeEvent<HTMLInputElement>) => setChecked(event.target.checked);
   return [checked, { checked, onChange }] as const;
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Button, Skeleton, Stack } from "@mantine/core";
 import { type UseQueryResult, useIsMutating } from "@tanstack/react-query";
-import type { ReactNode } from "react";
+import { createContext, type ReactNode, use } from "react";
 import { ApiError } from "../api/client";
+import { type Labels, message } from "../format/message";
 import type { Tone } from "./page";
 
-/** Messages of the API start in lower case, and put field names in backquotes. */
-export function message(text: string): string {
-  return text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replaceAll("`", "");
-}
+/** The labels of the surrounding form, which messages use for the fields of its request. */
+export const FormLabels = createContext<Labels | undefined>(undefined);
 
 export function Note(props: { tone?: Tone; title?: string; role?: "alert"; children?: ReactNode }) {
   return (
@@ -20,17 +19,19 @@ export function Note(props: { tone?: Tone; title?: string; role?: "alert"; child
 }
 
 export function Warnings({ of }: { of: string[] | undefined }) {
+  const labels = use(FormLabels);
   return of?.map((text) => (
     <Note key={text} tone="warn">
-      {message(text)}
+      {message(text, labels)}
     </Note>
   ));
 }
 
 export function ErrorNote({ error }: { error: Error }) {
+  const labels = use(FormLabels);
   return (
-    <Note tone="bad" role="alert" title={message(error.message)}>
-      {error instanceof ApiError && error.cure && message(error.cure)}
+    <Note tone="bad" role="alert" title={message(error.message, labels)}>
+      {error instanceof ApiError && error.cure && message(error.cure, labels)}
     </Note>
   );
 }
@@ -47,13 +48,22 @@ export function Empty(props: { title: string; children?: ReactNode }) {
 /**
  * Shows a query's data, or its loading or error state. Data stays while the server is unreachable,
  * which the layout reports, and while an action runs, which may be deleting it. It does not stay
- * after the server has refused the query.
+ * after the server has refused the query. Data from an earlier visit or selection is dimmed until
+ * the current data has arrived.
  */
 export function Loaded<T>(props: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
   const { data, error, refetch } = props.query;
   const unreachable = error instanceof ApiError && error.status === 0;
   const acting = useIsMutating() > 0;
-  if (data !== undefined && (!error || unreachable || acting)) return props.children(data);
+  if (data !== undefined && (!error || unreachable || acting)) {
+    const { isPlaceholderData, isFetching, isStale, isFetchedAfterMount } = props.query;
+    const outdated = isPlaceholderData || (isFetching && isStale && !isFetchedAfterMount);
+    return (
+      <div className="loaded" aria-busy={outdated}>
+        {props.children(data)}
+      </div>
+    );
+  }
   if (error) {
     return (
       <Stack className="padded" align="flex-start">

@@ -10,6 +10,7 @@ export function createStore<T>(initial: T) {
     return () => listeners.delete(listener);
   }
   return {
+    get: () => value,
     update(change: (old: T) => T) {
       value = change(value);
       for (const listener of listeners) listener();

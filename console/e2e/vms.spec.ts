@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+import { join } from "node:path";
+import { type Cookie, expect, type Page } from "@playwright/test";
+import { Libvirt } from "./libvirt";
+import { button, choose, dialog, notices, plan, Site, snapshot, submit, test } from "./site";
+
+// The tests follow the life of one VM, with one server and one libvirt.
+test.describe.configure({ mode: "serial" });
+
+let libvirt: Libvirt;
+let site: Site;
+let origin: string;
+let cookies: Cookie[];
+
+test.beforeAll(async ({ playwright }) => {
+  libvirt = new Libvirt();
+  site = new Site();
+  await libvirt.start();
+  for (const pool of ["main", "backup"])
+    await site.varve("pool", "create", pool, await libvirt.directory(pool));
+  for (const name of ["mail", "web", "wiki"]) await libvirt.define(name);
+  await libvirt.virsh("start", "web");
+  const url = await site.start("console", "--home", site.home);
+  const client = await playwright.request.newContext();
+  await client.get(url);
+  origin = new URL(url).origin;
+  cookies = (await client.storageState()).cookies;
+});
+
+test.beforeEach(({ context }) => context.addCookies(cookies));
+
+test.afterAll(async () => {
+  await site.remove();
+  await libvirt.remove();
+});
+
+const title = (page: Page) => page.getByRole("heading", { level: 1 });
+const region = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
+
+/** Pauses the temporary clone as soon as it runs, which ends its boot test. */
+async function failBootTest() {
+  await expect(async () => {
+    const clone = /varve-verify-\w+/.exec(await libvirt.virsh("list", "--name"))?.[0];
+    await libvirt.virsh("suspend", clone ?? "");
+  }).toPass();
+}
+
+test("registers a VM, and then adopts, renames and releases another", async ({ page }) => {
+  // Varve lists the domains of the system's libvirt, and of those that its VMs use.
+  await page.goto(origin);
+  await choose(page, "Register a VM");
+  await page.getByLabel("Domain", { exact: true }).selectOption("Another address…");
+  await page.getByLabel("Another address").fill(`libvirt:${libvirt.uri}#mail`);
+  await expect(page.getByRole("textbox", { name: "Name" })).toHaveValue("mail");
+  await submit(page);
+
+  await choose(page, "Adopt a VM without protection");
+  await page.getByLabel("Domain", { exact: true }).selectOption(`${libvirt.uri}#wiki`);
+  await page.getByLabel("Pool", { exact: true }).selectOption("main");
+  await plan(page, "becomes main/wiki");
+  await submit(page);
+  await expect(title(page)).toHaveText("wiki");
+
+  await choose(page, "Rename VM");
+  await page.getByLabel("New name").fill("docs");
+  await submit(page);
+  await expect(title(page)).toHaveText("docs");
+
+  const directory = await libvirt.directory("released");
+  await choose(page, "Release from Varve");
+  await page.getByLabel("Directory").fill(directory);
+  await plan(page, `becomes ${directory}`);
+  await submit(page);
+  expect(await libvirt.virsh("domblklist", "wiki")).toContain(directory);
+});
+
+test("protects a running domain with one dialog", async ({ page }) => {
+  await page.goto(origin);
+  await button(page, "Protect a VM").click();
+  await page.getByLabel("Domain", { exact: true }).selectOption(`${libvirt.uri}#web`);
+  await page.getByLabel("Pool", { exact: true }).selectOption("main");
+  await page.getByRole("checkbox", { name: "backup" }).check();
+  await dialog(page).getByLabel("Boot test").selectOption("Every week");
+  await page.getByLabel("Pattern").fill("(");
+  await page.keyboard.press("Enter");
+  await expect(dialog(page).getByRole("alert")).toContainText("“Pattern”: Unclosed group");
+
+  await page.getByLabel("Pattern").fill("login:");
+  await page.keyboard.press("Enter");
+  await expect(dialog(page)).toContainText("Replica: replicate to backup");
+  await page.keyboard.press("Enter");
+  await expect(notices(page)).toContainText("web is protected.", { timeout: 180_000 });
+  await expect(region(page, "Protection")).toContainText(/keeps 7d.*to backup.*booted.*every 1w/);
+  expect(await libvirt.virsh("domblklist", "web")).toContain(join(libvirt.folder, "main"));
+});
+
+test("counts saved memory in what a delete frees", async ({ page }) => {
+  await page.goto(`${origin}/vms/web`);
+  await button(page, "Take snapshot").click();
+  await page.getByRole("textbox", { name: "Name" }).fill("lunch");
+  await page.getByLabel("Save the memory too").check();
+  await submit(page);
+  await snapshot(page, "lunch").check();
+  const vm = await (await page.request.get(`${origin}/api/v1/vms/web`)).json();
+  const { memoryBytes } = vm.snapshots.at(-1);
+  expect(memoryBytes).toBeGreaterThan(0);
+  await expect(page.getByText("Of that, saved memory")).toBeVisible();
+  const freed = await page.getByTestId("freed").locator("data").getAttribute("value");
+  expect(Number(freed)).toBeGreaterThanOrEqual(memoryBytes);
+});
+
+test("shows a boot test after a reload, and reports its failure", async ({ page }) => {
+  await page.goto(`${origin}/vms/web/protection`);
+  await button(page, "Test boot").click();
+  await expect(page.getByLabel("Pattern")).toHaveValue("login:");
+  await page.getByLabel("Pattern").fill("never printed");
+  await page.getByLabel("Time-out").fill("1h");
+  await page.keyboard.press("Enter");
+  await expect(button(page, "Cancel Boot test: web")).toBeVisible();
+
+  await page.reload();
+  await expect(region(page, "Running actions")).toContainText("Boot test: web");
+  await page.getByRole("link", { name: "Activity" }).click();
+  await expect(region(page, "Running work")).toContainText("Boot test: web");
+  await failBootTest();
+  await expect(notices(page)).toContainText("Boot test: web has failed.");
+
+  await page.getByRole("link", { name: "Overview" }).click();
+  await expect(region(page, "Needs attention")).toContainText("failed its boot test");
+});
+
+test("tests and restores a replica, and starts, stops and deletes the new VM", async ({ page }) => {
+  await page.goto(origin);
+  await expect(region(page, "Replicas on this host")).toContainText("web replica in backup");
+  await expect(page.getByRole("table")).not.toContainText("backup/web");
+  await button(page, "Test backup/web").click();
+  await expect(page.getByLabel("Pattern")).toHaveValue("login:");
+  await submit(page);
+  await expect(notices(page)).toContainText(/backup\/web@\S+ booted/);
+
+  await button(page, "Restore backup/web").click();
+  await expect(page.getByLabel("libvirt", { exact: true })).toHaveValue(libvirt.uri);
+  await expect(page.getByLabel("New name")).toHaveValue("web-restored");
+  await page.getByLabel("Snapshot", { exact: true }).selectOption({ index: 1 });
+  await plan(page, "web-restored continues from");
+  await submit(page);
+  await expect(title(page)).toHaveText("web-restored");
+
+  await button(page, "Start").click();
+  await button(page, "Stop").click();
+  expect(await libvirt.virsh("domstate", "web-restored")).toBe("running");
+  // The guest ignores the request, so the shutdown waits until it is cancelled.
+  await button(page, "Shut down").click();
+  await button(page, "Cancel Stop VM: web-restored").click();
+  await expect(dialog(page).getByRole("alert")).toContainText("The action was cancelled.");
+  await page.getByLabel("Power off instead").check();
+  await submit(page);
+
+  await expect(button(page, "Start")).toBeVisible();
+  await choose(page, "Delete VM");
+  await page.getByLabel("Also delete its libvirt definition").check();
+  await submit(page);
+  expect(await libvirt.virsh("list", "--all", "--name")).not.toContain("web-restored");
+});
+
+test("reports a step of a protection that fails, and ends the protection", async ({ page }) => {
+  await page.goto(`${origin}/vms/web/protection`);
+  await button(page, "Protect").click();
+  await expect(page.getByRole("checkbox", { name: "backup" })).toBeChecked();
+  await expect(page.getByLabel("Pattern")).toHaveValue("login:");
+  await page.getByLabel("Pattern").fill("never printed");
+  await plan(page, "Boot test: boot the newest snapshot");
+  await button(dialog(page), "Protect").click();
+  await failBootTest();
+  await expect(notices(page).locator("[data-tone=bad]")).toContainText(
+    /The protection of web is incomplete.*Boot test: the guest stopped/,
+  );
+
+  await choose(page, "End protection", "More actions for web");
+  await submit(page);
+  await expect(region(page, "Schedule")).toContainText("No schedule");
+  await expect(button(page, "Restore backup/web")).toBeVisible();
+});

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+import { queryOptions, useQuery } from "@tanstack/react-query";
+import { api, result } from "../api/client";
+import { poolsQuery } from "../api/queries";
+
+export const verificationsQuery = queryOptions({
+  queryKey: ["verifications"],
+  queryFn: () => result(api.GET("/verifications")),
+});
+
+/** The replicas that this host sends. */
+export const copiesQuery = queryOptions({
+  queryKey: ["copies"],
+  queryFn: () => result(api.GET("/copies")),
+});
+
+/** The VMs that have replicas at a location, or in any pool of this host. */
+export const restorableQuery = (source?: string) =>
+  queryOptions({
+    queryKey: ["restorable-vms", source],
+    queryFn: () => result(api.GET("/restorable-vms", { params: { query: { source } } })),
+  });
+
+/** A VM's row of the overview, and the attention items about it and its disks. */
+export const vmStatusQuery = (vm: string) =>
+  queryOptions({
+    queryKey: ["vm-status", vm],
+    queryFn: async () => {
+      const query = { match: vm, noSpace: true };
+      const { rows, attention } = await result(api.GET("/overview", { params: { query } }));
+      const row = rows.find(({ kind, name }) => kind === "vm" && name === vm);
+      return {
+        row,
+        attention: attention.filter(({ subjectKind, subject }) =>
+          subjectKind === "vm" ? subject === vm : row?.disks.includes(subject),
+        ),
+      };
+    },
+  });
+
+export const isRemote = (location: string) => location.includes(":");
+
+/** The places for replicas: those in use, then the other pools. Undefined while they load. */
+export function useDestinations(exceptPools: string[]): string[] | undefined {
+  const pools = useQuery(poolsQuery);
+  const copies = useQuery(copiesQuery);
+  if (pools.isPending || copies.isPending) return undefined;
+  const all = new Set([
+    ...(copies.data?.copies ?? []).map(({ to }) => to),
+    ...(pools.data ?? []).filter(({ kind }) => kind === "virtual").map(({ name }) => name),
+  ]);
+  return [...all].filter((each) => !exceptPools.includes(each));
+}

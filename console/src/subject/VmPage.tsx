@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useQuery } from "@tanstack/react-query";
+import { vmQuery } from "../api/queries";
+import { message } from "../format/message";
+import { count } from "../format/units";
+import { Attention } from "../overview/Attention";
+import { ProtectionSummary } from "../protection/ProtectionSummary";
+import { vmStatusQuery } from "../protection/queries";
+import { Card, PageTitle } from "../ui/page";
+import { useUrlState } from "../ui/state";
+import { Empty, Loaded, Note } from "../ui/states";
+import { SubjectTabs } from "./SubjectTabs";
+import { disksOf } from "./subject";
+import { StatusTag } from "./tags";
+import { VmActions } from "./VmActions";
+
+export function VmPage({ name, tab }: { name: string; tab: string | undefined }) {
+  const [params] = useUrlState();
+  const query = useQuery(vmQuery(name));
+  const status = useQuery(vmStatusQuery(name));
+  const vm = query.data;
+  const disks = vm ? disksOf(vm) : [];
+  const disk = disks.find((each) => each === params.get("disk")) ?? disks[0];
+  return (
+    <>
+      <PageTitle
+        title={name}
+        tags={vm && <StatusTag status={vm.status} />}
+        detail={
+          vm &&
+          [vm.host && `on ${vm.host}`, vm.address, vm.program, count(disks.length, "disk")]
+            .filter(Boolean)
+            .join(" · ")
+        }
+      >
+        {vm && <VmActions vm={vm} disk={disk} protection={status.data?.row?.protection} />}
+      </PageTitle>
+      <Loaded query={query}>
+        {(vm) => (
+          <>
+            {vm.problem && (
+              <Note tone="bad" title={message(vm.problem)}>
+                {vm.cure}
+              </Note>
+            )}
+            {vm.excluded.length > 0 && (
+              <Note tone="warn" title="Snapshots and reverts leave out these disks">
+                {vm.excluded.map((each) => each.source).join(", ")}
+              </Note>
+            )}
+            <Loaded query={status}>
+              {({ row, attention }) => (
+                <>
+                  {attention.length > 0 && <Attention items={attention} />}
+                  {row && <ProtectionSummary row={row} />}
+                </>
+              )}
+            </Loaded>
+            {disk ? (
+              <SubjectTabs subject={{ disk, vm }} tab={tab} />
+            ) : (
+              <Card>
+                <Empty title="This VM has no disk in a pool">
+                  Protect it, and its disks move into a pool.
+                </Empty>
+              </Card>
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
