@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { expect } from "@playwright/test";
 import type { Schemas } from "../src/api/client";
-import { button, dialog, snapshot, test } from "./site";
+import { button, dialog, notices, snapshot, test } from "./site";
 
 test("seven tabs load and follow events, also after the first has closed", async ({
   admin: first,
@@ -83,4 +83,21 @@ test("Enter submits a dialog without a field, and one whose list has the focus",
   await expect(button(page, "Stop")).toBeFocused();
   await page.keyboard.press("Enter");
   await expect(menu).toBeHidden();
+});
+
+test("a long action shows its progress after a reload, and can be cancelled", async ({
+  admin: page,
+  demo,
+}) => {
+  await page.goto(`${demo.origin}/protection`);
+  await button(page, "Scrub main").click();
+  await page.getByLabel("Bytes per second").fill("1M");
+  await page.keyboard.press("Enter");
+  await expect(dialog(page).getByRole("progressbar")).toBeAttached();
+  await page.reload();
+  const running = page.getByRole("region", { name: "Running actions" });
+  await expect(running.getByRole("progressbar")).toBeAttached();
+  await button(running, "Cancel Scrub").click();
+  await expect(notices(page)).toContainText("Scrub was cancelled.");
+  await expect(running).toBeHidden();
 });

@@ -149,10 +149,6 @@ test("tests and restores a replica, and starts, stops and deletes the new VM", a
   await button(page, "Start").click();
   await button(page, "Stop").click();
   expect(await libvirt.virsh("domstate", "web-restored")).toBe("running");
-  // The guest ignores the request, so the shutdown waits until it is cancelled.
-  await button(page, "Shut down").click();
-  await button(page, "Cancel Stop VM: web-restored").click();
-  await expect(dialog(page).getByRole("alert")).toContainText("The action was cancelled.");
   await page.getByLabel("Power off instead").check();
   await submit(page);
 
