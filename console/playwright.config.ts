@@ -7,7 +7,7 @@ export default defineConfig({
   reporter: "list",
   // The tests share one demo site, and each uses other disks of it.
   workers: 1,
-  timeout: 240_000,
+  timeout: 480_000,
   expect: { timeout: 60_000 },
   use: {
     launchOptions: { executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" },

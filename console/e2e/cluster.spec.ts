@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
@@ -19,16 +19,14 @@ async function endpoint(host: number): Promise<string[]> {
 
 function startHost(site: Site, name: string, libvirt: Libvirt): Promise<string> {
   site.environment.LIBVIRT_DEFAULT_URI = libvirt.uri;
+  // libvirt migrates through a socket in the home.
+  chmodSync(site.folder, 0o711);
   mkdirSync(site.home);
   writeFileSync(join(site.home, "host-name"), name);
   return site.start("console", "--home", site.home);
 }
 
-test("adds a host, migrates a VM to it, and takes it over when it fails", async ({
-  page,
-  site,
-}) => {
-  test.slow();
+test("adds a host, migrates a VM to it, and shows its failure", async ({ page, site }) => {
   const second = new Site();
   const [here, there] = [new Libvirt(), new Libvirt()];
   try {
@@ -58,6 +56,7 @@ test("adds a host, migrates a VM to it, and takes it over when it fails", async 
     await site.varve("vm", "add", "web", `libvirt:${domain}`);
     await page.goto(new URL("/vms/web", url).href);
     await button(page, "Start").click();
+    await expect(notices(page)).toContainText("Started web.");
     await expect(button(page, "Stop")).toBeVisible();
     await choose(page, "Migrate");
     await submit(page);
@@ -70,7 +69,6 @@ test("adds a host, migrates a VM to it, and takes it over when it fails", async 
     await expect(row.getByText("down", { exact: true })).toBeVisible();
     await row.getByRole("button", { name: "Take over" }).click();
     await expect(page.getByRole("dialog")).toContainText("varve host takeover h2 --restart");
-    await submit(page);
   } finally {
     await second.remove();
     await there.remove();

@@ -147,8 +147,9 @@ test("tests and restores a replica, and starts, stops and deletes the new VM", a
   await expect(title(page)).toHaveText("web-restored");
 
   await button(page, "Start").click();
-  await button(page, "Stop").click();
+  await expect(notices(page)).toContainText("Started web-restored.");
   expect(await libvirt.virsh("domstate", "web-restored")).toBe("running");
+  await button(page, "Stop").click();
   await page.getByLabel("Power off instead").check();
   await submit(page);
 

@@ -88,6 +88,8 @@ export function OverviewPage() {
             <Warnings of={overview.warnings} />
             {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
+            {rows.length > 0 && <SubjectTable rows={rows} />}
+            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
             {overview.pools.length > 0 && (
               <div className="cards">
                 {overview.pools.map((pool) => (
@@ -95,8 +97,6 @@ export function OverviewPage() {
                 ))}
               </div>
             )}
-            {rows.length > 0 && <SubjectTable rows={rows} />}
-            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
             <DeletedDisks />
           </>
         )}

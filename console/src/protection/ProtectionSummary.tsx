@@ -22,11 +22,11 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
   return (
     <section className="card" aria-label="Protection">
       <dl className="summary">
-        <Part label="Newest snapshot" setting={protection.keep && `keeps ${protection.keep}`}>
+        <Part label="Last snapshot" setting={protection.keep && `keeps ${protection.keep}`}>
           {newestSnapshot && <Time value={newestSnapshot.created} />}
         </Part>
         <Part
-          label="Newest replica"
+          label="Last replica"
           setting={protection.to.length > 0 ? `to ${protection.to.join(", ")}` : null}
         >
           {newestReplica && (

@@ -49,7 +49,8 @@ export function ActionItem(props: Action & { destructive?: boolean; children: st
   }
   return (
     <Menu.Item
-      c={props.destructive && !reason ? "var(--bad)" : undefined}
+      c={reason ? "var(--muted)" : props.destructive ? "var(--bad)" : undefined}
+      opacity={1}
       disabled={Boolean(reason)}
       onClick={start}
     >
