@@ -50,4 +50,5 @@ test("a message has the form's labels for fields and options, except in a comman
   expect(message("Run varve vm revert a@b --keep-as c. Omit --keep-as, not --home.", labels)).toBe(
     "Run varve vm revert a@b --keep-as c. Omit “Name”, not --home.",
   );
+  expect(message("Take a compute snapshot (--kind compute).")).toBe("Take a compute snapshot.");
 });

@@ -11,6 +11,9 @@ const INVISIBLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const TERM =
   /\b(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |$)|`(\w+)`|(?<![\w-])--([a-z][a-z-]*)/gm;
 
+/** An option in parentheses, which only tells how to type what the sentence has described. */
+const ASIDE = / \(--[a-z][^)]*\)/g;
+
 /** Escapes the characters with which untrusted text could hide or reorder itself or its context. */
 export function printable(text: string): string {
   return text.replace(INVISIBLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
@@ -23,6 +26,7 @@ export function message(text: string, labels: Labels = () => undefined): string 
     .map(printable)
     .join("\n")
     .replace(/^[a-z](?=[a-z]*:? )/, (first) => first.toUpperCase())
+    .replace(ASIDE, "")
     .replace(TERM, (term, field: string | undefined, option: string | undefined) => {
       const label = field
         ? (labels(field) ?? sentence(field))

@@ -117,7 +117,9 @@ function detail({ node, author }: Props): string {
 function freedIfDeleted({ node, subject }: Props): number | undefined {
   const layers = node.account?.freedIfDeletedBytes;
   if (layers === null || layers === undefined) return undefined;
-  return layers + (vmSnapshot(subject, node.name)?.memoryBytes ?? 0);
+  // The memory of a compute snapshot is inside its image.
+  const memory = node.kind === "compute" ? 0 : vmSnapshot(subject, node.name)?.memoryBytes;
+  return layers + (memory ?? 0);
 }
 
 export function NodeRow(props: Props) {
