@@ -94,8 +94,7 @@ test("holds, renames and describes by keyboard, and shows text as text", async (
   await page.goto(`${demo.origin}/disks/main/runner-001`);
   await expect(page.getByText("you are here")).toBeVisible();
   await demo.site.varve("snapshot", "create", "runner-001@first", "-m", markup);
-  // Sooner than the periodic refresh, so the event stream caused it.
-  await expect(page.getByText(markup)).toBeVisible({ timeout: 10_000 });
+  await expect(page.getByText(markup)).toBeVisible();
   await expect(page.locator("main img")).toHaveCount(0);
 
   async function byKeyboard(action: string, field: string, text: string) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { expect } from "@playwright/test";
 import type { Schemas } from "../src/api/client";
-import { button, dialog, notices, snapshot, test } from "./site";
+import { button, dialog, notices, snapshot, test, withoutPolling } from "./site";
 
 test("seven tabs load and follow events, also after the first has closed", async ({
   admin: first,
@@ -12,8 +12,7 @@ test("seven tabs load and follow events, also after the first has closed", async
   const tabs = [first];
   while (tabs.length < 7) tabs.push(await context.newPage());
   for (const tab of tabs) {
-    // Only events can update these tabs.
-    await tab.addInitScript(() => Object.assign(window, { setInterval: () => 0 }));
+    await withoutPolling(tab);
     await tab.goto(url);
     await expect(tab.getByText(/No tokens|All pools/).first()).toBeVisible();
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
-import { button, choose, snapshot, submit, test } from "./site";
+import { button, choose, snapshot, submit, test, withoutPolling } from "./site";
 
 const CSRF = { "X-Varve-Console": "1" };
 
@@ -87,6 +87,8 @@ test("over HTTPS a viewer changes nothing, and revoking the token ends the login
   const token = await site.varve("token", "create", "guest", "--role", "viewer");
   const origin = await site.start("serve", "--home", site.home, "--https", "127.0.0.1:0");
 
+  // Only the end of the event stream can then reveal the revocation.
+  await withoutPolling(page);
   await logIn(page, `${origin}/disks/main/web`, "wrong");
   await expect(page.getByRole("alert")).toContainText("unknown or has been revoked");
   await logIn(page, `${origin}/disks/main/web`, token);
@@ -109,8 +111,7 @@ test("over HTTPS a viewer changes nothing, and revoking the token ends the login
   expect((await page.request.get(origin, { headers: { Host: "rebound.test" } })).ok()).toBe(false);
 
   await site.varve("token", "revoke", "guest");
-  // Sooner than the periodic refresh, so the server ended the event stream.
-  await expect(page.getByRole("heading", { name: "Log in" })).toBeVisible({ timeout: 10_000 });
+  await expect(page.getByRole("heading", { name: "Log in" })).toBeVisible();
 });
 
 test("creates a token, shows it once and revokes it", async ({ admin: page, demo }) => {

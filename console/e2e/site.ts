@@ -126,6 +126,10 @@ export const dialog = (page: Page) => page.getByRole("dialog");
 
 export const notices = (page: Page) => page.getByRole("status", { name: "Notifications" });
 
+/** Turns the periodic refresh off, so that only events update the page. */
+export const withoutPolling = (page: Page) =>
+  page.addInitScript(() => Object.assign(window, { setInterval: () => 0 }));
+
 /** Starts an action from a menu. */
 export async function choose(page: Page, item: string, menu: string | RegExp = /^More /) {
   await button(page, menu).click();
