@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { join } from "node:path";
 import { expect } from "@playwright/test";
 import type { Schemas } from "../src/api/client";
 import { button, dialog, notices, snapshot, test, withoutPolling } from "./site";
@@ -22,10 +23,15 @@ test("seven tabs load and follow events, also after the first has closed", async
 });
 
 test("a tree of 1,000 snapshots opens at the current state, and can be searched", async ({
-  admin: page,
-  demo,
+  page,
+  site,
 }) => {
-  // Extends the server's tree. Every tenth snapshot is held, so the tree does not collapse.
+  await site.varve("pool", "create", "main", join(site.folder, "main"));
+  await site.varve("disk", "create", "main/build", "1M");
+  await site.varve("snapshot", "create", "build@toolchain");
+  const url = await site.start("console", "--home", site.home);
+  await page.request.get(url);
+  // Extends the server's tree. Some snapshots are held, so it does not collapse to one screen.
   await page.route("**/disks/build/snapshots?*", async (route) => {
     const body: Schemas["DiskTreeList"] = await (await route.fetch()).json();
     const nodes = body.trees[0]?.nodes ?? [];
@@ -35,12 +41,12 @@ test("a tree of 1,000 snapshots opens at the current state, and can be searched"
     const hold = { holder: "audit", reason: "" } as Schemas["Hold"];
     for (let number = 1; number <= 1000; number++) {
       const id = `extra-${number}`;
-      nodes.push({ ...model, id, name: id, parent: here.parent, hold: number % 10 ? null : hold });
+      nodes.push({ ...model, id, name: id, parent: here.parent, hold: number % 200 ? null : hold });
       here.parent = id;
     }
     await route.fulfill({ json: body });
   });
-  await page.goto(`${demo.origin}/disks/main/build`);
+  await page.goto(new URL("/disks/main/build", url).href);
   await expect(page.getByText("you are here")).toBeInViewport();
   await expect(snapshot(page, "toolchain")).not.toBeInViewport();
   await page.getByRole("searchbox").fill("extra-503");
