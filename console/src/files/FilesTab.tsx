@@ -17,6 +17,7 @@ import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
 import { printable } from "../format/message";
+import { timestamp } from "../format/units";
 import { useRoleBlock } from "../shell/session";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
 import type { Subject } from "../subject/subject";
@@ -77,6 +78,7 @@ function Entry({
           <span className="muted">{entry.kind}</span>
         )}
       </Table.Td>
+      <Table.Td>{entry.modified ? timestamp(entry.modified) : null}</Table.Td>
       <Table.Td className="number" w={60} py={4}>
         {(entry.folder || entry.kind === "file") && (
           <ActionIcon
@@ -122,6 +124,7 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
     <>
       <Table.Th>Name</Table.Th>
       <Table.Th className="number">Size</Table.Th>
+      <Table.Th>Modified</Table.Th>
       <Table.Th className="number">Download</Table.Th>
     </>
   );

@@ -17,13 +17,15 @@ import org.jspecify.annotations.Nullable;
 /// @param console an empty file for the output of that console
 /// @param variables a free path for its UEFI variables
 /// @param started called once the VM has its files open, so that they can be unlinked
+/// @param waiting called before each wait for the guest; it throws to cancel the test
 public record BootTest(
     UUID uuid,
     @Nullable Pattern pattern,
     Duration timeout,
     Path console,
     Path variables,
-    Closeable started) {
+    Closeable started,
+    Runnable waiting) {
   /// In a result's detail, everything after this was written by the guest. Pools store it, so it
   /// must not change.
   public static final String GUEST_TEXT = "; the console's last line: ";

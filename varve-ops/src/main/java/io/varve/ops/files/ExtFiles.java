@@ -3,7 +3,9 @@ package io.varve.ops.files;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 
 /// Reads ext2, ext3 and ext4 with debugfs.
 record ExtFiles(Debugfs debugfs) implements GuestFiles {
@@ -14,7 +16,11 @@ record ExtFiles(Debugfs debugfs) implements GuestFiles {
 
   @Override
   public List<GuestFile> list(String directory) throws IOException {
-    return new ExtFolders(debugfs).list(List.of(find(directory))).getFirst();
+    ExtFolders folders = new ExtFolders(debugfs);
+    GuestFile folder = find(directory);
+    List<GuestFile> entries = folders.list(List.of(folder)).getFirst();
+    Map<Long, Instant> times = folders.times(folder);
+    return entries.stream().map(each -> each.withModified(times.get(each.inode()))).toList();
   }
 
   @Override

@@ -2,8 +2,15 @@
 package io.varve.ops.files;
 
 import java.io.IOException;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -12,6 +19,14 @@ record ExtFolders(Debugfs debugfs) {
   /// `/inode/mode/user/group/name/size/`. A name may contain newlines.
   private static final Pattern ENTRY =
       Pattern.compile("/(\\d{1,10})/([0-7]{6})/-?\\d+/-?\\d+/([^/]*)/(\\d{0,18})/\n");
+
+  /// A line of `ls -l`, with the inode and the local time. It escapes newlines in names.
+  private static final Pattern DATED =
+      Pattern.compile(
+          "(?m)^ *(\\d{1,10}) [ \\d()-]+ (\\d{1,2}-[A-Z][a-z]{2}-\\d{4} \\d\\d:\\d\\d) ");
+
+  private static final DateTimeFormatter DATE =
+      DateTimeFormatter.ofPattern("d-MMM-yyyy HH:mm", Locale.ENGLISH);
 
   /// debugfs echoes each command of a script before its output.
   private static final Pattern ECHO = Pattern.compile("(?:\\A|(?<=/\n)\n)debugfs: ls -p <\\d+>\n");
@@ -51,6 +66,17 @@ record ExtFolders(Debugfs debugfs) {
     return all;
   }
 
+  /// The modification times of a directory's entries, to the minute, by inode.
+  Map<Long, Instant> times(GuestFile folder) throws IOException {
+    Map<Long, Instant> times = new HashMap<>();
+    Matcher line = DATED.matcher(debugfs.run("ls -l " + Debugfs.handle(folder)));
+    while (line.find()) {
+      LocalDateTime local = LocalDateTime.parse(line.group(2), DATE);
+      times.put(Long.parseLong(line.group(1)), local.atZone(ZoneId.systemDefault()).toInstant());
+    }
+    return times;
+  }
+
   private static List<GuestFile> entries(String answer) throws IOException {
     List<GuestFile> entries = new ArrayList<>();
     Matcher entry = ENTRY.matcher(answer);
@@ -60,7 +86,7 @@ record ExtFolders(Debugfs debugfs) {
       if (inode != 0) {
         GuestFile.Kind kind = GuestFile.Kind.of(Integer.parseInt(entry.group(2), 8));
         entries.add(
-            new GuestFile(inode, entry.group(3), kind, Long.parseLong("0" + entry.group(4))));
+            new GuestFile(inode, entry.group(3), kind, Long.parseLong("0" + entry.group(4)), null));
       }
       entry.region(entry.end(), answer.length());
     }

@@ -61,7 +61,8 @@ public final class FileHandlers {
                           each.name(),
                           each.isFolder(),
                           Enums.convert(each.kind(), FileKind.class),
-                          each.size()))
+                          each.size(),
+                          each.modified()))
                   .toList();
           Page<FileEntry> page = Page.of(all, request.limit(), request.offset());
           return new FileList(source, page.items(), page.total());

@@ -2,12 +2,16 @@
 package io.varve.ops.files;
 
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /// A directory entry in a guest's file system.
 ///
 /// @param rawName the name with one character for each byte
-public record GuestFile(long inode, String rawName, Kind kind, long size) {
+/// @param modified null if it was not read
+public record GuestFile(
+    long inode, String rawName, Kind kind, long size, @Nullable Instant modified) {
   public enum Kind {
     FILE,
     FOLDER,
@@ -30,6 +34,10 @@ public record GuestFile(long inode, String rawName, Kind kind, long size) {
     public String word() {
       return name().toLowerCase(Locale.ROOT);
     }
+  }
+
+  GuestFile withModified(@Nullable Instant time) {
+    return new GuestFile(inode, rawName, kind, size, time);
   }
 
   public String name() {

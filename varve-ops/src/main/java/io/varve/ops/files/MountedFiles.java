@@ -106,7 +106,11 @@ record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
           default -> 0;
         };
     return new GuestFile(
-        number(file, "unix:ino"), GuestFile.raw(String.valueOf(file.getFileName())), kind, size);
+        number(file, "unix:ino"),
+        GuestFile.raw(String.valueOf(file.getFileName())),
+        kind,
+        size,
+        Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS).toInstant());
   }
 
   private static long number(Path file, String attribute) throws IOException {

@@ -222,7 +222,7 @@ final class ProtectionPlanner {
       if (pools().contains(pool)) {
         throw ProtectionPlan.failure(
             "VM '%s' has a disk in pool %s, which is on external storage".formatted(vm, pool),
-            "Move it to virtual storage: varve vm move %s --to POOL".formatted(vm));
+            "Move it to virtual storage: varve vm move %s --pool POOL".formatted(vm));
       }
     }
   }

@@ -137,6 +137,7 @@ final class TestBoot {
                     : "the serial console did not print '" + pattern + "'",
                 test.timeout().toSeconds());
       }
+      test.waiting().run();
       Polling.pause(POLL);
     }
   }

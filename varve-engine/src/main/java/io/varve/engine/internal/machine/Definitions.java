@@ -95,7 +95,7 @@ public final class Definitions {
     }
   }
 
-  /// @param the data that the saved memory depends on, for the message
+  /// @param what the data that the saved memory depends on, for the message
   public static RefusedException refusal(String vm, ManagedSave saved, String what) {
     return new RefusedException(
         ProblemCode.VM_RUNS,

@@ -103,7 +103,14 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
         return factory.boot(
             new NewVm(
                 definition, overlays, snapshot.state().files(), false, false, null, spec.exclude()),
-            new BootTest(id, pattern, spec.timeout(), console, variables, unlink));
+            new BootTest(
+                id,
+                pattern,
+                spec.timeout(),
+                console,
+                variables,
+                unlink,
+                () -> context.config().progress().progress("waiting for the guest", 0, 0)));
       }
     }
   }

@@ -111,6 +111,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
                   .formatted(vm, timeout.toSeconds()),
               "Wait for it, or cut its power: varve vm stop %s --force".formatted(vm));
         }
+        context.config().progress().progress("waiting for the guest", 0, 0);
         Waits.pause(context.config(), POLL);
       }
       return true;
