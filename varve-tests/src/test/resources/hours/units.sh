@@ -72,6 +72,16 @@ has 'san/db@auto-' "$(varve snapshot find -H san/db)"
 has 'main/shop@auto-' "$(nas snapshot find -H)"
 [ -z "$(varve job list -H)" ]
 
+# status notices a timer that does not run, and vm protect enables it.
+systemctl disable --now varve-upkeep.timer
+rm -r /etc/systemd/system/varve-upkeep.timer.d
+systemctl daemon-reload
+has '^! .*varve-upkeep.timer is not running' "$(varve status || true)"
+varve vm protect shop --keep 7d --to nas:main
+[ "$(show varve-upkeep.timer UnitFileState) $(show varve-upkeep.timer ActiveState)" = 'enabled active' ]
+varve status
+systemctl stop varve-upkeep.timer varve-upkeep
+
 systemctl enable --now varve-serve
 api pools/main/disks/shop/snapshots '{"name":"api"}'
 api copies '{"what":"main/shop","to":"nas:main","noSnapshot":true}'

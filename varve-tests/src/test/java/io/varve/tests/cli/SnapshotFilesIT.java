@@ -9,6 +9,8 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -80,6 +82,16 @@ class SnapshotFilesIT {
     Path all = folder.resolve("all");
     varve.ok("snapshot", "files", "shop@then", "/etc", "--to", all.toString());
     assertThat(all.resolve("old name")).hasContent("as it was");
+  }
+
+  @Test
+  void filesHaveTheirModificationTime() throws IOException {
+    Files.setLastModifiedTime(
+        files.resolve("old name"), FileTime.from(Instant.parse("2020-02-03T04:05:00Z")));
+    snapshot(image());
+
+    assertThat(varve.ok("snapshot", "files", "shop@then", "/etc", "--json").out())
+        .contains("2020-02-03T04:05:00Z");
   }
 
   @Test
