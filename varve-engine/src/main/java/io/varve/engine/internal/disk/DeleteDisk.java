@@ -10,6 +10,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.merge.RetireLayer;
+import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -44,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 /// removed. The commit point is the removal of the active layer, which comes first: until then, a
 /// VM can start on the disk.
 public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
-  /// @param stamp unused; earlier releases read it
+  /// @param stamp see [OldLayer#UNWATCHED]
   record Deleted(UUID disk, @Nullable String stamp) {}
 
   public DeleteDisk(Context context, Journal journal) {
@@ -69,7 +70,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
             .flatMap(List::stream)
             .filter(layer -> layer.role() == NodeRole.DELETED)
             .count();
-    Deleted deleted = new Deleted(disk.id(), null);
+    Deleted deleted = new Deleted(disk.id(), OldLayer.UNWATCHED);
     long freed = run(site, disk.family(), deleted).freed();
     List<String> notes = new ArrayList<>();
     if (!fate.kept.isEmpty()) {

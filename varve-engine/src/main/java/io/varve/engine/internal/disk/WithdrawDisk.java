@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// active layer's header is marked as deleted. Recovery rolls back before that, or if a VM has
 /// written to the disk since.
 public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn> {
-  /// @param stamp unused; earlier releases read it
+  /// @param stamp see [OldLayer#UNWATCHED]
   record Withdrawn(
       UUID disk,
       String name,
@@ -71,7 +71,7 @@ public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn
             snapshots.stream().map(LayerRow::id).toList(),
             context.now(),
             until,
-            null));
+            OldLayer.UNWATCHED));
   }
 
   @Override

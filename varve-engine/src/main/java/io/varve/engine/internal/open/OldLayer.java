@@ -18,6 +18,10 @@ import org.jspecify.annotations.Nullable;
 /// Recovery checks for a disk's previous active layer. After a crash, a VM may be started from the
 /// old path, and its writes must not be lost.
 public final class OldLayer {
+  /// The stamp of a layer that is not watched. An earlier release that recovers the intent takes it
+  /// for a changed layer, and rolls back too.
+  public static final String UNWATCHED = "unwatched";
+
   private static final String SEALED = "sealed";
   private static final String CHECKSUM = "crc32c ";
 

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /// Recovery completes the revert once any image has changed. It leaves all images as they are if a
 /// VM may have written to one of them since.
 public final class RevertInside extends StepListOperation<RevertInside.Reverted> {
-  /// @param stamp see [OldLayer#watch]; null for a single disk
+  /// @param stamp see [OldLayer#watch]
   record Reverted(
       UUID disk, UUID group, String file, UUID layer, String name, @Nullable String stamp) {}
 
@@ -61,7 +61,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
         layer.bitmaps().removeAll();
         atSnapshot = ImageReturn.isAt(layer, name);
       }
-      String stamp = disks.size() > 1 ? OldLayer.watch(file) : null;
+      String stamp = disks.size() > 1 ? OldLayer.watch(file) : OldLayer.UNWATCHED;
       Reverted it = new Reverted(found.disk().id(), group, active.file(), active.id(), name, stamp);
       parts.add(part(found.site(), found.disk().family(), it));
       parts.getLast().args().with(ImageReturn.AT_SNAPSHOT, atSnapshot);
@@ -83,7 +83,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
         .commitPoint(() -> {
           boolean forward = steps.group().goesForward(RevertInside::anyHasChanged);
           boolean used = ImageReturn.of(file, steps.args()) == ImageReturn.WORKED_WITH;
-          if (used && it.stamp != null) {
+          if (used && OldLayer.isWatched(it.stamp)) {
             PartialRevert.warn(context, it.disk);
           }
           return forward && !used;

@@ -57,7 +57,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param next the new active layer
   /// @param keep the name of the snapshot that preserves the current state, with the ID `snapshot`;
   ///   null to discard that state
-  /// @param stamp see [OldLayer#watch]; null for a single disk
+  /// @param stamp see [OldLayer#watch]; null if the old layer is missing or destroyed
   record Reverted(
       UUID disk,
       @Nullable UUID old,
@@ -128,9 +128,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         keepAs,
         keepAs == null ? null : context.newId(),
         when,
-        inGroup && old != null && Files.exists(site.file(old)) && !isDestroyed(site.file(old))
-            ? OldLayer.watch(site.file(old))
-            : null);
+        old == null || !Files.exists(site.file(old)) || isDestroyed(site.file(old))
+            ? null
+            : inGroup ? OldLayer.watch(site.file(old)) : OldLayer.UNWATCHED);
   }
 
   /// Reverts several disks atomically. The caller holds the locks of all their families.
