@@ -10,6 +10,7 @@ import io.varve.api.copy.Transfers;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -114,8 +115,13 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
 
   private String send(String to) throws IOException {
     String what = CurrentProtection.subject(plan.vm());
-    // First, so that upkeep completes a transfer that is interrupted, and reports one that fails.
-    context.varve().copies().follow(what, to, true);
+    // First, so that status reports an interrupted transfer, and upkeep completes it.
+    Copies copies = context.varve().copies();
+    if (copies.follow(what, to, true)) {
+      for (String disk : copies.disks(what)) {
+        copies.failed(DiskAddress.parseDisk(disk), to, "the first transfer has not finished");
+      }
+    }
     Transfers result = CopyHandlers.send(new SendDisks(what, to, true, true, null, false), context);
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {

@@ -107,6 +107,10 @@ public final class LapsedPromises {
     ScheduleSubject subject = view.schedule().subject();
     SubjectKind kind = Enums.convert(subject.kind(), SubjectKind.class);
     Instant next = view.next();
+    if (kind == SubjectKind.POOL && view.disks() == 0) {
+      // The pool is empty, or all its disks have schedules of their own.
+      return;
+    }
     if (view.problem() != null) {
       add(
           AttentionKind.SCHEDULE_FAILED,

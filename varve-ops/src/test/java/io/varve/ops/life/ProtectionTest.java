@@ -3,6 +3,7 @@ package io.varve.ops.life;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.Observer;
 import io.varve.api.Role;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.protection.Domain;
@@ -35,6 +36,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -223,8 +225,23 @@ class ProtectionTest {
 
   @Test
   void aReplicaThatWasNeverCompletedIsNotOk() {
+    bed.write("main/a", 0, 1 << 16);
     protect("7d");
-    bed.varve().copies().follow("vm:shop", "usb", true);
+    Observer cancelling =
+        new Observer() {
+          @Override
+          public void progress(String phase, long doneBytes, long totalBytes) {
+            throw new CancellationException();
+          }
+        };
+    OpsBed.refusal(() ->
+        bed.dispatcher()
+            .dispatch(
+                ProtectionOperations.PROTECT,
+                request(null, false, "usb"),
+                OpsBed.ADMIN,
+                "id",
+                cancelling));
 
     assertThat(status().ok()).isFalse();
     upkeep();
@@ -236,6 +253,13 @@ class ProtectionTest {
     libvirt.define("shop", null);
 
     assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
+  }
+
+  @Test
+  void aPoolsScheduleWithoutDisksIsNoProblem() {
+    bed.call(ScheduleOperations.SET, new SetSchedule("pool:spare", "3d", null, "100", null, null));
+
+    assertThat(status().ok()).isTrue();
   }
 
   @Test

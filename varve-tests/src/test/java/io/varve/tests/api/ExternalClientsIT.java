@@ -81,17 +81,16 @@ class ExternalClientsIT extends ApiTest {
   /// Gives every metric at least one series.
   private void populate() {
     bed.pool("usb");
-    bed.pool("empty");
     for (String line :
         List.of(
             "disk write a 0 --pattern 1 --length 4K",
             "schedule set p/a --keep 24h --stop-at 100%",
             "upkeep",
-            "schedule set empty --keep 7d",
             "disk send a usb",
             "attach p/a")) {
       bed.local.ok(line.split(" "));
     }
+    bed.varve.copies().failed(DiskAddress.parseDisk("p/a"), "usb", "it was unplugged");
   }
 
   @Test
