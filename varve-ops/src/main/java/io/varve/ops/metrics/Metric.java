@@ -5,7 +5,7 @@ import io.varve.api.metrics.Gauge;
 import java.util.List;
 import java.util.Locale;
 
-/// The gauges. `docs/guide/monitoring.md` lists them, and the alert rules use them.
+/// The gauges. `docs/metrics.md` lists them, and the alert rules use them.
 enum Metric {
   POOL_UP("1 if the pool can be used."),
   POOL_FREE_BYTES("Free space in the pool's file system."),
