@@ -389,7 +389,9 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
             })
         .onRollback(null, () -> group.letGo(connector, next, thaw))
         .commitPoint(() -> {
-          if (steps.crashed() && !group.isServed(connector)) {
+          // An earlier release stored a stamp with its decision, and that decision stands.
+          boolean earlier = steps.args().textOrNull("stamp") != null;
+          if (steps.crashed() && !earlier && !group.isServed(connector)) {
             group.reconsider(() -> happened(group, thaw));
           }
           return group.switched(() -> happened(group, thaw))
