@@ -13,7 +13,6 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmDeleteSpec;
-import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.vm.VmRollbacks;
@@ -21,7 +20,6 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
 import io.varve.ops.machine.VmResults;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -123,14 +121,7 @@ record VmDeleting(
   /// The parts of the VM, or of its snapshot, that the delete leaves.
   private List<ExcludedDisk> kept(VmView view) {
     if (snapshot == null) {
-      // After an interrupted delete, the definition names layers that are gone.
-      List<String> gone =
-          view.disks().stream()
-              .filter(disk -> Files.notExists(disk.file()))
-              .map(VmDiskView::device)
-              .toList();
-      return VmResults.excluded(
-          view.excluded().stream().filter(disk -> !gone.contains(disk.device())).toList());
+      return VmResults.excluded(view.excluded());
     }
     return snapshots(view)
         .flatMap(each -> each.detached().stream())
