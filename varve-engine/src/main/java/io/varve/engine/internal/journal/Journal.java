@@ -350,7 +350,7 @@ public final class Journal {
     }
   }
 
-  /// Whoever holds the lock recovers the disk first, and so does this caller if it holds it.
+  /// Skips a disk whose family is locked, because the holder of that lock recovers it.
   private void recoverUnlessLocked(IntentGroup.Left disk) {
     try {
       disk.site().requirePresent();
