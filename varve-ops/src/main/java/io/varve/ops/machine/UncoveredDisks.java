@@ -6,6 +6,7 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -31,13 +32,20 @@ public final class UncoveredDisks {
     return Files.exists(file) ? new TreeSet<>(Files.readAllLines(file)) : new TreeSet<>();
   }
 
+  /// It includes the file, so that a later disk on the same device is not excluded too.
+  private static String line(VmDiskView disk) {
+    return disk.device() + " " + disk.file();
+  }
+
   /// Records that these devices are left out on purpose.
   public static void exclude(OperationContext context, String vm, List<String> devices)
       throws IOException {
     Path file = devices.isEmpty() ? null : file(context, vm).orElse(null);
     if (file != null) {
       Set<String> all = excluded(file);
-      all.addAll(devices);
+      VmRollbacks.of(context.varve()).inspect(vm).disks().stream()
+          .filter(disk -> devices.contains(disk.device()))
+          .forEach(disk -> all.add(line(disk)));
       Files.createDirectories(context.home().resolve("excluded"));
       AtomicFile.of(file).write(String.join("\n", all) + "\n");
     }
@@ -65,7 +73,10 @@ public final class UncoveredDisks {
     try {
       Path file = file(context, vm.name()).orElse(null);
       Set<String> excluded = file == null ? Set.of() : excluded(file);
-      return devices.stream().filter(device -> !excluded.contains(device)).toList();
+      return vm.disks().stream()
+          .filter(disk -> devices.contains(disk.device()) && !excluded.contains(line(disk)))
+          .map(VmDiskView::device)
+          .toList();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

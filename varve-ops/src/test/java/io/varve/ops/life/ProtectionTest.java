@@ -221,6 +221,9 @@ class ProtectionTest {
         new ProtectVm("shop", null, List.of(), null, null, null, List.of("vdc"), false));
     upkeep();
     assertThat(status().ok()).isTrue();
+
+    libvirt.find("shop").files.put("vdc", Files.write(folder.resolve("next.img"), new byte[512]));
+    assertThat(status().ok()).as("another disk on the excluded device").isFalse();
   }
 
   @Test
