@@ -27,7 +27,8 @@ public record Seed(long value) {
 
   /// A generator for one part of a test, independent of the others.
   public RandomGenerator random(int part) {
-    return new SplittableRandom(value * 0x9E3779B97F4A7C15L + part);
+    // A multiple of the generator's increment would give consecutive seeds one shifted sequence.
+    return new SplittableRandom(random().nextLong() + part);
   }
 
   @Override

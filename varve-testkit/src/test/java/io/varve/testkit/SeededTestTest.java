@@ -27,6 +27,12 @@ class SeededTestTest {
   }
 
   @Test
+  void consecutiveSeedsShareNoNumbers() {
+    assertThat(new Seed(7).random(1).longs(100).boxed().toList())
+        .doesNotContainAnyElementsOf(new Seed(8).random(1).longs(100).boxed().toList());
+  }
+
+  @Test
   void opsPrintAsJava() {
     assertThat(GuestOp.text(List.of(new GuestOp.Write(4096, 512, 7), new GuestOp.Flush())))
         .isEqualTo("List.of(\nnew Write(0x1000L, 512, 7L),\nnew Flush())");
