@@ -4,13 +4,17 @@ package io.varve.ops.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.SetSchedule;
 import io.varve.api.scrub.Scrub;
 import io.varve.api.scrub.ScrubOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.ops.life.SimulatedSsh.Cut;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -65,6 +69,35 @@ final class RestoredStateTest {
     assertThatThrownBy(() -> site.failBack(copy, "web")).hasMessageContaining("in common");
     site.failBack(copy, "shop");
     assertThat(copy.state).isEqualTo(moved.state);
+  }
+
+  @Test
+  void retentionOnTheBackupHostKeepsWhatAFailbackNeeds() throws IOException {
+    Guest db = Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
+    site.nas.call(
+        ScheduleOperations.SET, new SetSchedule("pool:vault", "1h", null, "100", null, null));
+    db.send(false);
+    Guest moved = site.restore(site.kvm2, "main", "db", null);
+    runForHours(moved);
+
+    site.failBack(db, "db");
+    assertThat(db.state).isEqualTo(moved.state);
+
+    // Only the latest handover costs a snapshot.
+    DiskAddress replica = DiskAddress.disk("vault", "db");
+    UUID first = site.nas.varve.snapshots().list(replica).getFirst().id();
+    runForHours(db);
+    assertThat(site.nas.varve.snapshots().list(replica)).noneMatch(each -> each.id().equals(first));
+    site.failBack(moved, "db");
+    assertThat(moved.state).isEqualTo(db.state);
+  }
+
+  private void runForHours(Guest guest) throws IOException {
+    for (int hour = 1; hour <= 3; hour++) {
+      guest.write("vda", hour, guest.host == site.kvm1 ? 8 : 9);
+      assertThat(guest.send(false).failed()).isEmpty();
+      assertThat(site.upkeep(site.nas).exitCode()).isZero();
+    }
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -82,11 +83,13 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
             && tx.children(row.layer()).stream().anyMatch(on -> !on.disk().equals(row.disk())));
   }
 
-  /// The bases of the next replication, on the sender and on the receiver.
+  /// The bases of the next replication, on the sender and on the receiver, and of a failback.
   private static Set<UUID> replicationBases(CatalogTx tx, UUID pool) {
-    return Stream.concat(
+    return Stream.of(
+            SuccessionRow.failbackBases(tx, pool),
             ReplicationRow.ROWS.in(tx, pool).list().stream().map(ReplicationRow::base),
             ReplicaRow.ROWS.in(tx, pool).list().stream().map(ReplicaRow::base))
+        .<UUID>flatMap(ids -> ids)
         .filter(Objects::nonNull)
         .collect(Collectors.toSet());
   }
