@@ -3,14 +3,27 @@ package io.varve.engine.view;
 
 import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
+import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmView;
+import java.util.List;
 import java.util.function.Consumer;
 
-/// Runs the schedules of a single VM.
+/// The operations on schedules that depend on VMs.
 public interface VmSchedules {
   static VmSchedules of(Varve engine) {
     return (VmSchedules) engine.schedules();
   }
+
+  /// The results of [Schedules#list] and [Schedules#unreadable].
+  record Survey(List<ScheduleView> schedules, List<String> unreadable) {
+    public static final Survey NONE = new Survey(List.of(), List.of());
+  }
+
+  /// Lists the schedules without connecting to any VM again.
+  ///
+  /// @param vms all VMs, as the caller has listed them
+  Survey survey(List<VmView> vms);
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);

@@ -53,13 +53,14 @@ record Inventory(
                 "the space of pool " + name, () -> varve.space().heldBySnapshots(name), Map.of()));
       }
     }
-    Promises promises = Promises.read(context, pools, gaps);
+    List<VmView> vms = gaps.list("the VMs", varve.vms()::list);
+    Promises promises = Promises.read(context, pools, vms, gaps);
     OwnerHosts owners = OwnerHosts.of(context);
     return new Inventory(
         context.clock().instant(),
         pools,
         disks,
-        gaps.list("the VMs", () -> varve.vms().list().stream().map(owners::located).toList()),
+        gaps.list("the VMs", () -> vms.stream().map(owners::located).toList()),
         held,
         promises.replicas().stream()
             .collect(Collectors.groupingBy(CopyView::disk, TreeMap::new, Collectors.toList())),

@@ -14,6 +14,8 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -37,7 +39,8 @@ public record Promises(
     List<VerificationSchedule> bootSchedules,
     List<Verification> bootTests) {
 
-  static Promises read(OperationContext context, List<PoolView> pools, Gaps gaps) {
+  static Promises read(
+      OperationContext context, List<PoolView> pools, List<VmView> vms, Gaps gaps) {
     Varve varve = context.varve();
     Map<String, IntegrityStatus> checksums = new TreeMap<>();
     for (PoolView pool : pools) {
@@ -50,10 +53,12 @@ public record Promises(
                 Map.of()));
       }
     }
-    gaps.list("the schedules", varve.schedules()::unreadable)
-        .forEach(why -> gaps.add("a schedule", why));
+    VmSchedules.Survey survey =
+        gaps.attempt(
+            "the schedules", () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
+    survey.unreadable().forEach(why -> gaps.add("a schedule", why));
     return new Promises(
-        gaps.list("the schedules", varve.schedules()::list),
+        survey.schedules(),
         varve.copies().list((pool, why) -> gaps.add("the replicas of pool " + pool, why.reason())),
         checksums,
         gaps.list("the boot tests", () -> VerificationHandlers.schedules(context)),

@@ -128,6 +128,18 @@ class ProtectionTest {
   }
 
   @Test
+  void schedulesCostTheStatusNoConnectionsToLibvirt() {
+    libvirt.connections.set(0);
+    status();
+    int without = libvirt.connections.get();
+    protect("7d", "usb");
+
+    libvirt.connections.set(0);
+    assertThat(protection().keep()).isEqualTo("7d");
+    assertThat(libvirt.connections.get()).isPositive().isEqualTo(without);
+  }
+
+  @Test
   void aPlanAndARefusalChangeNothing() {
     assertThat(bed.call(ProtectionOperations.PROTECT, request("7d", true, "usb")).steps())
         .extracting(ProtectionStep::part)

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,7 @@ public final class SimulatedLibvirt implements VmLink {
   /// The domains of one host.
   static final class Daemon implements AutoCloseable {
     private final List<SimulatedDomain> domains = new CopyOnWriteArrayList<>();
+    final AtomicInteger connections = new AtomicInteger();
     private final Path folder;
     private final Supplier<UUID> ids;
 
@@ -100,6 +102,7 @@ public final class SimulatedLibvirt implements VmLink {
 
   @Override
   public RunningVm connect(String where) throws VmException {
+    daemon(where).connections.incrementAndGet();
     return find(where);
   }
 

@@ -34,6 +34,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Assigns each disk its schedule: its own, else its VM's, else its pool's. A schedule that cannot
@@ -68,6 +69,12 @@ final class ScheduleAssignments {
   }
 
   static ScheduleAssignments resolve(Context context, VmRegistry registry, Vms vms) {
+    return resolve(context, registry, vms::list);
+  }
+
+  /// @param vms called only if there is a schedule
+  static ScheduleAssignments resolve(
+      Context context, VmRegistry registry, Supplier<List<VmView>> vms) {
     ScheduleAssignments all = new ScheduleAssignments(context);
     context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
     all.readVms(registry.catalog());
@@ -93,6 +100,16 @@ final class ScheduleAssignments {
 
   List<Problem> problems() {
     return problems;
+  }
+
+  /// The problems that belong to none of the [#schedules], as text.
+  List<String> unreadable() {
+    Set<String> listed = new HashSet<>();
+    schedules.forEach(each -> listed.add(each.subject().toString()));
+    return problems.stream()
+        .filter(each -> !listed.contains(each.subject()))
+        .map(each -> each.subject() + ": " + each.text())
+        .toList();
   }
 
   /// The retention rules of VMs whose disks are not known, by VM.
@@ -172,10 +189,10 @@ final class ScheduleAssignments {
     }
   }
 
-  private void assignVms(Vms vms) {
+  private void assignVms(Supplier<List<VmView>> vms) {
     List<VmView> views = new ArrayList<>();
     try {
-      vms.list().forEach(vm -> views.add(located(vm)));
+      vms.get().forEach(vm -> views.add(located(vm)));
     } catch (VarveException e) {
       failed("VMs", e, Set.of());
     }

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Schedule;
@@ -17,16 +16,13 @@ import org.jspecify.annotations.Nullable;
 final class ScheduleViews {
   private final Context context;
   private final EngineServices services;
-  private final VmRegistry vms;
 
-  ScheduleViews(Context context, EngineServices services, VmRegistry vms) {
+  ScheduleViews(Context context, EngineServices services) {
     this.context = context;
     this.services = services;
-    this.vms = vms;
   }
 
-  List<ScheduleView> all() {
-    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+  List<ScheduleView> all(ScheduleAssignments units) {
     List<Schedule> schedules = new ArrayList<>(units.schedules());
     schedules.sort(
         Comparator.comparing((Schedule each) -> each.subject().kind())

@@ -23,6 +23,7 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
@@ -134,7 +135,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   @Override
   public Set<String> dailyDisks() {
     return Problems.guard(() ->
-        ScheduleAssignments.resolve(context, vms, services.vms()).all().stream()
+        assignments().all().stream()
             .filter(unit -> !unit.schedule().keep().isNone())
             .filter(unit ->
                 Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
@@ -146,7 +147,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   /// Turns the snapshots of a schedule into manual ones.
   private void release(ScheduleSubject subject) {
 
-    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+    ScheduleAssignments units = assignments();
     Retention retention = new Retention(context, services, units);
     boolean vm = subject.kind() == ScheduleSubject.Kind.VM;
     boolean untraceable =
@@ -194,20 +195,24 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
 
   @Override
   public List<String> unreadable() {
-    return Problems.guard(() -> {
-      ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
-      Set<String> listed = new HashSet<>();
-      units.schedules().forEach(each -> listed.add(each.subject().toString()));
-      return units.problems().stream()
-          .filter(each -> !listed.contains(each.subject()))
-          .map(each -> each.subject() + ": " + each.text())
-          .toList();
-    });
+    return Problems.guard(() -> assignments().unreadable());
   }
 
   @Override
   public List<ScheduleView> list() {
-    return Problems.guard(() -> new ScheduleViews(context, services, vms).all());
+    return Problems.guard(() -> new ScheduleViews(context, services).all(assignments()));
+  }
+
+  @Override
+  public Survey survey(List<VmView> listed) {
+    return Problems.guard(() -> {
+      ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, () -> listed);
+      return new Survey(new ScheduleViews(context, services).all(units), units.unreadable());
+    });
+  }
+
+  private ScheduleAssignments assignments() {
+    return ScheduleAssignments.resolve(context, vms, services.vms());
   }
 
   @Override
