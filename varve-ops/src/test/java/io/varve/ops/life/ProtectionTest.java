@@ -132,7 +132,7 @@ class ProtectionTest {
     libvirt.connections.set(0);
     status();
     int without = libvirt.connections.get();
-    protect("7d", "usb");
+    protect("7d");
 
     libvirt.connections.set(0);
     assertThat(protection().keep()).isEqualTo("7d");
