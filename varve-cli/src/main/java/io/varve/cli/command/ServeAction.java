@@ -12,7 +12,6 @@ import io.varve.server.runtime.ServerLog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -92,7 +91,7 @@ final class ServeAction extends Action {
             group,
             line -> log(session, line),
             words,
-            InstantSource.system(),
+            session.terminal().clock(),
             https.options());
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch ended = new CountDownLatch(1);
