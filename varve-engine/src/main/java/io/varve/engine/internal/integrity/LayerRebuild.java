@@ -20,6 +20,7 @@ import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
@@ -46,6 +47,10 @@ import java.util.stream.Stream;
 
 /// Replaces a layer's file by a new one that shows what the checksums describe. The old file stays
 /// until one rename replaces it, so an interruption changes nothing.
+///
+/// An unreadable file makes all later snapshots unreadable. So it is replaced even if blocks are
+/// lost, provided that only snapshots read them. They remain recorded as damaged, and the old file
+/// is set aside.
 ///
 /// No other program may have the layer open: it would keep reading the old file, unseen by merges.
 final class LayerRebuild {
@@ -89,18 +94,20 @@ final class LayerRebuild {
         .withAnyFence(
             site,
             fence -> {
+              RangeSet lost;
               try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
                 Ownership.of(model()).giveTo(storage.path());
                 storage.ignoreFlushes();
                 Qcow2Create.create(storage, backed);
                 try (Qcow2Layer target =
                     Qcow2Layer.open(ForwardingStorage.handleOn(storage), LayerFiles.readWrite())) {
-                  fill(target, scope, damaged, pace);
+                  lost = fill(target, scope, damaged, pace);
                 }
               }
+              requireNoDiskReads(lost);
               LayerFiles.flush(fence.staged(file));
               LayerFiles.freeze(fence.staged(file));
-              publish(fence);
+              publish(fence, !lost.isEmpty());
             });
   }
 
@@ -113,9 +120,11 @@ final class LayerRebuild {
         .orElse(site.root().resolve(PoolFile.FILE_NAME));
   }
 
-  private void fill(Qcow2Layer target, RangeSet scope, RangeSet damaged, Pace pace)
+  /// Returns the blocks that no source has.
+  private RangeSet fill(Qcow2Layer target, RangeSet scope, RangeSet damaged, Pace pace)
       throws IOException {
     ByteBuffer block = ByteBuffer.allocate(Blocks.SIZE);
+    RangeSet.Builder lost = new RangeSet.Builder();
     for (int i = 0; i < scope.count(); i++) {
       long limit = Math.min(scope.end(i), good.size());
       for (long at = scope.start(i), end; at < limit; at = end) {
@@ -132,10 +141,19 @@ final class LayerRebuild {
         if (asItIs ? good.readLocal(layer, at, block) : good.read(at, block)) {
           target.write(GuestOffset.of(at), block.slice(0, (int) (end - at)), Below.NOTHING);
         } else if (!asItIs) {
-          throw LayerRepair.noSource(1);
+          lost.add(at, at + Blocks.SIZE);
         }
         pace.read(Blocks.SIZE);
       }
+    }
+    return lost.build();
+  }
+
+  /// A guest's reads are not verified, so it would get wrong data instead of an error.
+  private void requireNoDiskReads(RangeSet lost) throws IOException {
+    if (DamageReach.of(site, family, layer, lost, false).keySet().stream()
+        .anyMatch(each -> each.role() == NodeRole.ACTIVE)) {
+      throw LayerRepair.noSource(lost.bytes() / Blocks.SIZE);
     }
   }
 
@@ -194,7 +212,7 @@ final class LayerRebuild {
         .orElseGet(() -> own.asRetired(layer.frozenMillis()));
   }
 
-  private void publish(Fence fence) throws IOException {
+  private void publish(Fence fence, boolean keepOld) throws IOException {
     reader.close();
     try (PoolLocks.Held _ = context.locks().exclusive(site, layer.family());
         PoolLocks.Held sessions = context.locks().trySessions(site, layer.family(), true)) {
@@ -207,6 +225,14 @@ final class LayerRebuild {
             ProblemCode.CONFLICT, "another operation changed it meanwhile", "Try again.");
       }
       context.write(this::restartMerges);
+      if (keepOld && Files.exists(file)) {
+        context
+            .config()
+            .progress()
+            .warning(
+                "%s was rebuilt without the blocks that no replica has; the old file is kept as %s"
+                    .formatted(file, new SetAside(site).keep(fence, file)));
+      }
       fence.publish(file);
       Directories.flush(site.folder());
       new ChainIndexes(context).lost(site, layer.family(), List.of(layer.id()));

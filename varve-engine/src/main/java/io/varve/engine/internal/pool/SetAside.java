@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.pool;
 
+import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,15 +22,28 @@ public final class SetAside {
   ///
   /// @throws io.varve.image.ImageInUseException if a process has it open
   public void take(Path file) throws IOException {
-    Path folder = site.root().resolve(FOLDER);
-    Ownership.ensureSubfolder(folder);
     if (Files.isRegularFile(file)) {
       LayerFiles.claim(file).close();
     }
-    Path to = folder.resolve(file.getFileName());
+    Fence.current(site).move(file, unused(file.getFileName().toString()));
+  }
+
+  /// Keeps a damaged file that is about to be replaced, as a hard link. Returns that link.
+  public Path keep(Fence fence, Path file) throws IOException {
+    Path to = unused(file.getFileName() + ".damaged");
+    Files.createLink(fence.staged(to), file);
+    fence.publishNew(to);
+    Directories.flush(site.root().resolve(FOLDER));
+    return to;
+  }
+
+  private Path unused(String name) throws IOException {
+    Path folder = site.root().resolve(FOLDER);
+    Ownership.ensureSubfolder(folder);
+    Path to = folder.resolve(name);
     for (int i = 2; Files.exists(to); i++) {
-      to = folder.resolve(file.getFileName() + "-" + i);
+      to = folder.resolve(name + "-" + i);
     }
-    Fence.current(site).move(file, to);
+    return to;
   }
 }
