@@ -11,10 +11,12 @@ import io.varve.api.copy.VerifyReplicas;
 import io.varve.api.scrub.Scrub;
 import io.varve.api.scrub.ScrubOperations;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.ops.OpsBed;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -22,6 +24,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,8 +59,12 @@ class ReplicaRepairTest {
     bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
   }
 
+  private Path first(String pool) {
+    return bed.varve().snapshots().show(DiskAddress.parse(pool + "/shop@first")).file();
+  }
+
   private void damage(String pool, String content) throws IOException {
-    Path file = bed.varve().snapshots().show(DiskAddress.parse(pool + "/shop@first")).file();
+    Path file = first(pool);
     byte[] bytes = Files.readAllBytes(file);
     bytes[new String(bytes, StandardCharsets.ISO_8859_1).indexOf(content)] = 8;
     assertThat(file.toFile().setWritable(true)).isTrue();
@@ -90,6 +97,47 @@ class ReplicaRepairTest {
     damage(pool, header ? "QFI" : DATA);
 
     assertRepairedBy(pool, other, false);
+  }
+
+  @Test
+  void aDamagedSourceIsNotTrustedBecauseItsLaterSnapshotsLackChecksums() throws IOException {
+    damage("main", DATA);
+    bed.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, false, null));
+    bed.write("main/shop", 1 << 20, 512);
+    bed.write("main/shop", 16384, 512);
+    send();
+
+    assertRepairedBy("main", "usb", false);
+  }
+
+  @Test
+  void aLostSnapshotDoesNotPreventTheRepairOfLaterOnes() throws IOException {
+    bed.varve().snapshots().delete(List.of(DiskAddress.parse("main/shop@first")));
+    bed.varve()
+        .data()
+        .write(
+            DiskAddress.parse("main/shop"),
+            0,
+            new ByteArrayInputStream(new byte[1 << 16]),
+            1 << 16);
+    send();
+    Path file = first("usb");
+    damage("usb", "QFI");
+    byte[] damaged = Files.readAllBytes(file);
+
+    // Without a source, the current state cannot be rebuilt, and nothing is replaced.
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, null));
+    assertThat(file).hasBinaryContent(damaged);
+
+    assertRepairedBy("usb", "main", false);
+    assertThat(folder.resolve("usb/set-aside/" + file.getFileName() + ".damaged"))
+        .hasBinaryContent(damaged);
+    Integrity integrity = Integrity.of(bed.varve());
+    assertThat(integrity.scrub(ScrubSpec.of("usb")).damage())
+        .flatMap(Damage::affected)
+        .extracting(Damage.Affected::subject)
+        .contains("usb/shop@first")
+        .doesNotContain("usb/shop");
   }
 
   @ParameterizedTest

@@ -476,10 +476,13 @@ final class VmLife {
     }
   }
 
-  private static List<String> cures(Guest guest) {
+  private List<String> cures(Guest guest) {
     ReplicaComparisons result =
         guest.host.call(
             CopyOperations.VERIFY, new VerifyReplicas("vm:" + guest.name, Site.VAULT, false));
+    result.comparisons().stream()
+        .filter(each -> !each.equal())
+        .forEach(each -> log.add("  differs: " + each));
     return result.comparisons().stream()
         .map(ReplicaComparison::cure)
         .filter(Objects::nonNull)

@@ -95,6 +95,8 @@ final class LocalContent implements SnapshotContent {
 
   @Override
   public void verify() {
+    // The damage may have kept this snapshot from getting checksums.
+    requireUndamaged(0, size());
     Problems.guard(() -> {
       verified.verify();
       return true;
