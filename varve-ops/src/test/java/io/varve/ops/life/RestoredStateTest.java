@@ -72,6 +72,20 @@ final class RestoredStateTest {
   }
 
   @Test
+  void aFailbackFindsAVmThatHasDetachedTheOnlyCommonDisk() throws IOException {
+    web.addDisk("data");
+    web.send(false);
+    Guest moved = site.restore(site.kvm2, "main", "web", null);
+    moved.removeDisk("vda");
+    moved.write("vdb", 7, 2);
+    moved.send(false);
+    web.removeDisk("vdb");
+
+    site.failBack(web, "web");
+    assertThat(web.state).isEqualTo(moved.state);
+  }
+
+  @Test
   void retentionOnTheBackupHostKeepsWhatAFailbackNeeds() throws IOException {
     Guest db = Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
     site.nas.call(

@@ -10,6 +10,7 @@ import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmLinks;
 import io.varve.engine.internal.machine.VmRegistry;
@@ -252,9 +253,13 @@ final class Failback {
 
   /// Refuses unless nothing writes to the disks.
   private void findVm() throws IOException {
+    UUID id = point.vm().id();
+    // It may have detached every disk that it has in common with the replica.
+    String sameId = id == null ? null : new VmCatalog(context).name(id).orElse(null);
     List<VmView> users =
         services.vms().list().stream()
-            .filter(each -> !Collections.disjoint(disksOf(each), existing))
+            .filter(each ->
+                each.name().equals(sameId) || !Collections.disjoint(disksOf(each), existing))
             .toList();
     if (users.size() > 1) {
       throw new RefusedException(
