@@ -52,12 +52,18 @@ class LauncherCompilersTest {
           "job wait",
           "pool collect",
           "pool compact",
+          "replica receive",
+          "replica send",
+          "replica serve",
+          "replica verify",
           "scrub",
           "serve",
           "snapshot diff",
           "snapshot files",
           "vm adopt",
+          "vm protect",
           "vm release",
+          "vm replicate",
           "vm restore",
           "upkeep");
 
