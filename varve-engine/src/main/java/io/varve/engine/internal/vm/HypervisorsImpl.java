@@ -44,6 +44,11 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       Set<String> hypervisors = new TreeSet<>();
       if (SYSTEM_SOCKETS.stream().anyMatch(Files::isWritable)) {
         hypervisors.add(SYSTEM);
+      } else if (SYSTEM_SOCKETS.stream().anyMatch(Files::exists)) {
+        context
+            .config()
+            .progress()
+            .warning("the domains of the system's libvirt are left out: this user has no access");
       }
       Set<String> registered = new HashSet<>();
       for (VmRegistry.Entry vm : connector.registry().all()) {
