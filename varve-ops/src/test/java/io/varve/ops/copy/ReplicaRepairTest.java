@@ -110,16 +110,18 @@ class ReplicaRepairTest {
     assertRepairedBy("main", "usb", false);
   }
 
-  @Test
-  void aLostSnapshotDoesNotPreventTheRepairOfLaterOnes() throws IOException {
+  /// After a short write, the later snapshot reads the rest of the block from the lost one.
+  @ParameterizedTest
+  @ValueSource(ints = {1 << 14, 1 << 16})
+  void aLostSnapshotDoesNotPreventTheRepairOfLaterOnes(int written) throws IOException {
     bed.varve().snapshots().delete(List.of(DiskAddress.parse("main/shop@first")));
     bed.varve()
         .data()
         .write(
             DiskAddress.parse("main/shop"),
             0,
-            new ByteArrayInputStream(new byte[1 << 16]),
-            1 << 16);
+            new ByteArrayInputStream(new byte[written]),
+            written);
     send();
     Path file = first("usb");
     damage("usb", "QFI");

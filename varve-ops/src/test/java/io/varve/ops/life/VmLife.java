@@ -466,10 +466,9 @@ final class VmLife {
       boolean replica = command.group(1).equals("vault");
       // All simulated hosts have the kernel's host name.
       String from = replica ? guest.host + ":" + guest.pool : command.group(2);
-      (replica ? site.nas : guest.host)
-          .call(
-              ScrubOperations.SCRUB,
-              new Scrub(command.group(1), null, "0", false, true, from, command.group(3) != null));
+      Scrub scrub =
+          new Scrub(command.group(1), null, "0", false, true, from, command.group(3) != null);
+      log.add("  " + (replica ? site.nas : guest.host).call(ScrubOperations.SCRUB, scrub));
     }
     if (rotten.contains(guest) != (vm.damage != Damage.NONE)) {
       assertThat(cures(guest)).as("differences after the repair").isEmpty();

@@ -54,18 +54,12 @@ public final class LayerRepair {
   public RepairResult run() throws IOException {
     List<Damage> before = pass.damage();
     List<String> obstacles = new ArrayList<>();
-    for (LayerRow layer : pass.damagedLayers()) {
-      try {
-        repair(layer);
-      } catch (CancelledException e) {
-        throw e;
-      } catch (IOException | VarveException e) {
-        VarveException why = Problems.of(e);
-        obstacles.add(
-            "%s was not repaired: %s. %s"
-                .formatted(site.file(layer), why.reason(), why.cure())
-                .strip());
-      }
+    List<LayerRow> layers = pass.damagedLayers();
+    List<LayerRow> failed = repair(layers, obstacles);
+    if (failed.size() < layers.size()) {
+      // A rebuilt child may no longer read the block that its parent has lost.
+      obstacles.clear();
+      repair(failed, obstacles);
     }
     for (StateFileChecksums.StateFile file : pass.stateFiles()) {
       if (file.row() != null
@@ -76,6 +70,26 @@ public final class LayerRepair {
     }
     List<Damage> remaining = pass.damage();
     return new RepairResult(ScrubPass.without(before, remaining), remaining, obstacles);
+  }
+
+  /// Returns the layers that were not repaired, and adds the reasons to `obstacles`.
+  private List<LayerRow> repair(List<LayerRow> layers, List<String> obstacles) {
+    List<LayerRow> failed = new ArrayList<>();
+    for (LayerRow layer : layers) {
+      try {
+        repair(layer);
+      } catch (CancelledException e) {
+        throw e;
+      } catch (IOException | VarveException e) {
+        VarveException why = Problems.of(e);
+        failed.add(layer);
+        obstacles.add(
+            "%s was not repaired: %s. %s"
+                .formatted(site.file(layer), why.reason(), why.cure())
+                .strip());
+      }
+    }
+    return failed;
   }
 
   private void repair(LayerRow layer) throws IOException {
