@@ -9,6 +9,7 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.DiskView;
 import io.varve.engine.replica.DamagedReads;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
@@ -37,6 +38,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Compares disks with their replicas. Only digests cross the connection.
@@ -107,7 +109,7 @@ final class ReplicaVerification {
               to,
               null,
               "the replica has none of its snapshots",
-              replicas.stream().anyMatch(inventory::isCurrentUnreadable) ? repair : null);
+              replicasOf(disk, replicas).anyMatch(inventory::isCurrentUnreadable) ? repair : null);
         }
         if (pairs.stream().map(Pair::replica).distinct().anyMatch(inventory::isCurrentUnreadable)) {
           failed(disk.name(), to, null, "the replica's current snapshot cannot be read", repair);
@@ -137,6 +139,13 @@ final class ReplicaVerification {
     } catch (VarveException e) {
       disks.forEach(disk -> failed(disk, to, null, e.getMessage(), null));
     }
+  }
+
+  /// The replicas that have the id or the name of a disk.
+  private Stream<ReplicaDisk> replicasOf(ReplicaDisk disk, List<ReplicaDisk> replicas) {
+    DiskView own = context.varve().disks().show(DiskAddress.parseDisk(disk.name()));
+    return replicas.stream()
+        .filter(each -> own.id().equals(each.source()) || own.name().equals(each.name()));
   }
 
   private record Pair(ReplicaSnapshot own, ReplicaDisk replica, UUID copy) {}

@@ -14,6 +14,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.ops.OpsBed;
 import java.io.ByteArrayInputStream;
@@ -97,6 +98,22 @@ class ReplicaRepairTest {
     damage(pool, header ? "QFI" : DATA);
 
     assertRepairedBy(pool, other, false);
+  }
+
+  @Test
+  void theDamageOfAnotherReplicaIsNotBlamedForAnUnsentDisk() throws IOException {
+    bed.varve().disks().create("main", "new", DiskSpec.of(1 << 20));
+    bed.call(CopyOperations.SEND, new SendDisks("main/new", "usb", false, false, null, false));
+    Files.delete(bed.varve().snapshots().list(DiskAddress.parse("usb/new")).getLast().file());
+    bed.varve().disks().create("main", "unsent", DiskSpec.of(1 << 20));
+
+    assertThat(cureOf("main/new")).contains("scrub usb --repair");
+    assertThat(cureOf("main/unsent")).isNull();
+  }
+
+  private String cureOf(String disk) {
+    VerifyReplicas request = new VerifyReplicas(disk, "usb", false);
+    return bed.call(CopyOperations.VERIFY, request).comparisons().getFirst().cure();
   }
 
   @Test
