@@ -128,11 +128,11 @@ class ProtectionTest {
   }
 
   @Test
-  void schedulesCostTheStatusNoConnectionsToLibvirt() {
+  void protectionCostsTheStatusNoConnectionsToLibvirt() {
     libvirt.connections.set(0);
     status();
     int without = libvirt.connections.get();
-    protect("7d");
+    protect("7d", "usb");
 
     libvirt.connections.set(0);
     assertThat(protection().keep()).isEqualTo("7d");

@@ -6,13 +6,15 @@ import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /// Waits for a libvirt daemon, and not without end. A call of libvirt's library comes back when the
-/// daemon has answered. So each runs on a thread of its own, and while it takes long the daemon is
-/// asked for a sign of life by another connection.
+/// daemon has answered. So each runs on another thread, and while it takes long the daemon is asked
+/// for a sign of life by another connection.
 ///
 /// A call that is given up stays on its thread, which does not keep the program from ending. Its
 /// connection is not used again.
@@ -32,6 +34,9 @@ final class Daemon {
   interface Call<T> {
     T run() throws VmException, LibvirtException;
   }
+
+  private static final Executor THREADS =
+      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("libvirt").factory());
 
   private final String uri;
   private final Patience patience;
@@ -104,7 +109,7 @@ final class Daemon {
 
   private static <T> FutureTask<T> start(Call<T> call) {
     FutureTask<T> task = new FutureTask<>(call::run);
-    Thread.ofPlatform().daemon().name("libvirt").start(task);
+    THREADS.execute(task);
     return task;
   }
 

@@ -12,6 +12,7 @@ import javax.xml.XMLConstants;
 import javax.xml.parsers.DocumentBuilder;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.parsers.ParserConfigurationException;
+import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
@@ -29,11 +30,13 @@ final class Xml {
   /// Layers of a disk lie in one another, up to 200 of them. The JDK allows 100 levels.
   private static final int DEEPEST = 1000;
 
+  private static @Nullable DocumentBuilderFactory sharedFactory;
+
   private Xml() {}
 
   static Document parse(String xml) throws LibvirtException {
     try {
-      DocumentBuilder parser = factory().newDocumentBuilder();
+      DocumentBuilder parser = parser();
       // Without it, the parser prints each error.
       parser.setErrorHandler(null);
       return parser.parse(new InputSource(new StringReader(xml)));
@@ -47,10 +50,18 @@ final class Xml {
 
   static Document empty() {
     try {
-      return factory().newDocumentBuilder().newDocument();
+      return parser().newDocument();
     } catch (ParserConfigurationException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /// Each setting of a factory creates a parser, so it is configured only once.
+  private static synchronized DocumentBuilder parser() throws ParserConfigurationException {
+    if (sharedFactory == null) {
+      sharedFactory = factory();
+    }
+    return sharedFactory.newDocumentBuilder();
   }
 
   private static DocumentBuilderFactory factory() throws ParserConfigurationException {

@@ -160,6 +160,18 @@ public final class VmCatalog {
     return vm.disks() != null ? vm.disks() : record(vm).disks();
   }
 
+  /// The disks that each connected VM had when it was last reached, by the VM's id.
+  public Map<UUID, List<RecordedDisk>> recordedDisks() throws IOException {
+    Map<UUID, List<RecordedDisk>> byVm = new HashMap<>();
+    for (VmConnection vm : connections.all()) {
+      UUID id = vm.id();
+      if (id != null) {
+        byVm.put(id, disks(vm));
+      }
+    }
+    return byVm;
+  }
+
   /// The names of the known pools of a VM's recorded disks.
   public List<String> pools(String name) throws IOException {
     if (!Names.isValid(name)) {

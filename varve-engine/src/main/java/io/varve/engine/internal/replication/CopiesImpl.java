@@ -11,6 +11,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.lifecycle.FollowerRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -35,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Copies] and [Replicas].
@@ -182,22 +184,24 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
-    return Problems.guard(() -> {
-      List<Followed> followed = followed();
-      List<CopyView> views = new ArrayList<>();
-      for (PoolRow pool : dependencies.context().read(CatalogTx::pools)) {
-        try {
-          addViews(new PoolSite(pool), followed, views);
-        } catch (IOException | VarveException e) {
-          unreadable.accept(pool.name(), Problems.of(e));
-        }
-      }
-      views.sort(Comparator.comparing(CopyView::disk).thenComparing(CopyView::to));
-      return views;
-    });
+    return Problems.guard(() ->
+        EngineCall.asOneLook(() -> {
+          BiPredicate<Resolver.Found, String> followed = follows.followed();
+          List<CopyView> views = new ArrayList<>();
+          for (PoolRow pool : dependencies.context().read(CatalogTx::pools)) {
+            try {
+              addViews(new PoolSite(pool), followed, views);
+            } catch (IOException | VarveException e) {
+              unreadable.accept(pool.name(), Problems.of(e));
+            }
+          }
+          views.sort(Comparator.comparing(CopyView::disk).thenComparing(CopyView::to));
+          return views;
+        }));
   }
 
-  private void addViews(PoolSite site, List<Followed> followed, List<CopyView> views)
+  private void addViews(
+      PoolSite site, BiPredicate<Resolver.Found, String> followed, List<CopyView> views)
       throws IOException {
     dependencies.context().requireCurrent(site);
     for (ReplicationRow row : replication.all(site)) {
@@ -208,7 +212,8 @@ public final class CopiesImpl implements Copies, Replicas {
     }
   }
 
-  private CopyView view(Resolver.Found found, ReplicationRow row, List<Followed> followed) {
+  private CopyView view(
+      Resolver.Found found, ReplicationRow row, BiPredicate<Resolver.Found, String> followed) {
     String disk = found.address();
     SourceHistory history = SourceHistory.of(services, DiskAddress.parseDisk(disk));
     SnapshotView base = history.find(row.base());
@@ -216,7 +221,7 @@ public final class CopiesImpl implements Copies, Replicas {
     missing.removeAll(new HashSet<>(history.upTo(base)));
     // After a revert the receiver may have every snapshot while the replica is on another one.
     boolean current = base != null && base.equals(history.current()) && !row.position().pending();
-    boolean following = isFollowed(followed, disk, row.destination());
+    boolean following = followed.test(found, row.destination());
     boolean notHere = row.followed() && !following;
     boolean lapsed = notHere && !isKeptUpElsewhere(found, row, current);
     return new CopyView(
@@ -241,15 +246,11 @@ public final class CopiesImpl implements Copies, Replicas {
                 && !services.disks().show(DiskAddress.parseDisk(disk.address())).changedSince()));
   }
 
-  private static boolean isFollowed(List<Followed> followed, String disk, String to) {
-    return followed.stream().anyMatch(each -> each.to().equals(to) && each.disks().contains(disk));
-  }
-
   @Override
   public void failed(DiskAddress disk, String to, String why) {
     Problems.guard(() -> {
       Resolver.Found found = dependencies.resolver().disk(disk);
-      replication.failed(found, to, why, isFollowed(followed(), found.address(), to));
+      replication.failed(found, to, why, follows.followed().test(found, to));
       return true;
     });
   }

@@ -12,6 +12,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.FollowerRow;
+import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -27,10 +28,12 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -166,6 +169,28 @@ final class FollowedSources {
       all.removeIf(each -> each.problem() != null && each.disks().isEmpty());
     }
     return all;
+  }
+
+  /// Tests whether a disk is followed to a destination. It uses the recorded disks of a VM, so that
+  /// a listing does not connect to every VM.
+  BiPredicate<Resolver.Found, String> followed() throws IOException {
+    Map<UUID, List<RecordedDisk>> recorded = vms.recordedDisks();
+    Set<List<Object>> pairs = new HashSet<>();
+    // Damaged files are reported by all().
+    for (FollowFiles.Follow follow : files.all(_ -> {})) {
+      List<RecordedDisk> disks = recorded.getOrDefault(follow.vm(), List.of());
+      if (disks.isEmpty() || follow.rights().pools() != null) {
+        view(follow).disks().forEach(disk -> pairs.add(List.of(disk, follow.destination())));
+      } else {
+        for (RecordedDisk disk : disks) {
+          Object key = Objects.requireNonNullElse(disk.id(), disk.address());
+          pairs.add(List.of(key, follow.destination()));
+        }
+      }
+    }
+    return (disk, to) ->
+        pairs.contains(List.of(disk.disk().id(), to))
+            || pairs.contains(List.of(disk.address(), to));
   }
 
   /// Leaves out the disks that its creator could not read.

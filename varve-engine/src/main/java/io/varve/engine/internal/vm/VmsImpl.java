@@ -228,7 +228,7 @@ public final class VmsImpl implements Vms {
   public List<VmView> list() {
     return Problems.guard(() -> {
       disks.settle(null);
-      return views.views(connector.registry().listed());
+      return EngineCall.asOneLook(() -> views.views(connector.registry().listed()));
     });
   }
 
@@ -466,7 +466,7 @@ public final class VmsImpl implements Vms {
 
   @Override
   public List<VmLayerCount> layerCounts() {
-    return Problems.guard(() -> vmLayerCounts.all());
+    return Problems.guard(() -> EngineCall.asOneLook(vmLayerCounts::all));
   }
 
   @Override
