@@ -26,8 +26,8 @@ function startHost(site: Site, name: string, libvirt: Libvirt): Promise<string> 
   return site.start("console", "--home", site.home);
 }
 
-test("adds a host, migrates a VM to it, and shows its failure", async ({ page, site }) => {
-  const second = new Site();
+test("adds a host, migrates a VM to it, and takes it over", async ({ page, site }) => {
+  const [second, witness] = [new Site(), new Site()];
   const [here, there] = [new Libvirt(), new Libvirt()];
   try {
     await Promise.all([here.start(), there.start()]);
@@ -41,6 +41,9 @@ test("adds a host, migrates a VM to it, and shows its failure", async ({ page, s
     const line = await page.getByRole("dialog").locator("code").innerText();
     await page.keyboard.press("Escape");
     await second.varve("cluster", "join", line.split(/\s+/)[3] ?? "", ...(await endpoint(2)));
+    await startHost(witness, "w", here);
+    const { token } = JSON.parse(await site.varve("cluster", "token", "--witness", "--json"));
+    await witness.varve("cluster", "join", token, "--witness", ...(await endpoint(3)));
 
     const row = page.getByRole("listitem").filter({ hasText: "h2" });
     await row.getByRole("button", { name: "Maintenance" }).click();
@@ -69,11 +72,15 @@ test("adds a host, migrates a VM to it, and shows its failure", async ({ page, s
     await expect(row.getByText("down", { exact: true })).toBeVisible();
     await row.getByRole("button", { name: "Take over" }).click();
     await expect(page.getByRole("dialog")).toContainText("varve host takeover h2 --restart");
+    await submit(page);
+    await expect(notices(page)).toContainText("h1 took over 1 disk");
   } finally {
-    await second.remove();
     await there.remove();
     await here.kill();
-    // Stops the etcd.
-    await site.varve("cluster", "leave", "--force").finally(() => here.remove());
+    // Stops each etcd. A member that has not joined has none.
+    await Promise.allSettled(
+      [second, witness, site].map((each) => each.varve("cluster", "leave", "--force")),
+    );
+    await Promise.all([second.remove(), witness.remove(), here.remove()]);
   }
 });

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Cookie, expect, type Page } from "@playwright/test";
 import { Libvirt } from "./libvirt";
@@ -158,6 +159,34 @@ test("tests and restores a replica, and starts, stops and deletes the new VM", a
   await page.getByLabel("Also delete its libvirt definition").check();
   await submit(page);
   expect(await libvirt.virsh("list", "--all", "--name")).not.toContain("web-restored");
+});
+
+/** Replaces a text in the boot sector of the replica. */
+function editReplica(from: string, to: string) {
+  const layers = join(libvirt.folder, "backup/layers");
+  for (const name of readdirSync(layers).filter((each) => each.endsWith(".qcow2"))) {
+    const file = join(layers, name);
+    const bytes = readFileSync(file);
+    if (!bytes.includes(from)) continue;
+    bytes.write(to, bytes.indexOf(from));
+    chmodSync(file, 0o640);
+    writeFileSync(file, bytes);
+    chmodSync(file, 0o440);
+  }
+}
+
+test("discards a restore that damage has interrupted", async ({ page }) => {
+  editReplica("login:", "LOGIN:");
+  const target = ["--pool", "main", "--as", "web-drill", "--libvirt", libvirt.uri];
+  await expect(site.varve("vm", "restore", "backup/web", ...target)).rejects.toThrow("checksum");
+  editReplica("LOGIN:", "login:");
+
+  await page.goto(`${origin}/protection`);
+  await expect(region(page, "Unfinished restores")).toContainText("web-drill into main");
+  await button(page, "Discard").click();
+  await submit(page);
+  await expect(region(page, "Unfinished restores")).toHaveCount(0);
+  expect(await site.varve("disk", "list")).not.toContain("web-drill");
 });
 
 test("reports a step of a protection that fails, and ends the protection", async ({ page }) => {
