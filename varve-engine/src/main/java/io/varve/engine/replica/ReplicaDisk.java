@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param vmId the permanent id of that VM; null if the sender did not give it
 /// @param formerNames the names by which it could be restored before its sender changed them
 /// @param generation of its source; each restore that has continued the replica has raised it
+/// @param currentCreated when `current` was taken, even if it is unreadable; null if unknown
 public record ReplicaDisk(
     String name,
     @Nullable UUID source,
@@ -26,7 +28,8 @@ public record ReplicaDisk(
     List<String> unreadable,
     @Nullable UUID vmId,
     List<String> formerNames,
-    long generation) {
+    long generation,
+    @Nullable Instant currentCreated) {
   public Optional<ReplicaSnapshot> snapshot(@Nullable UUID id) {
     return snapshots.stream().filter(each -> each.id().equals(id)).findFirst();
   }

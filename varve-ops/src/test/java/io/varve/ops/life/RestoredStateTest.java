@@ -115,6 +115,25 @@ final class RestoredStateTest {
   }
 
   @Test
+  void anUnreadableReplicaMattersOnlyWhileItsDiskBelongsToTheVm() throws IOException {
+    web.addDisk("data");
+    web.write("vda", 0, 2);
+    web.send(false);
+    Rot.inSnapshots(site.nas, DiskAddress.parse("vault/web")).stream()
+        .filter(each -> each.offset() == 0)
+        .toList()
+        .getLast()
+        .flip();
+    assertThatThrownBy(() -> site.trial("web", null)).hasMessageContaining("cannot be read");
+
+    web.removeDisk("vda");
+    web.write("vdb", 0, 3);
+    web.send(false);
+    site.forgetTrials();
+    assertThat(site.trial("web", null)).isEqualTo(web.state);
+  }
+
+  @Test
   void aFailbackRefusesToBuildOnDamagedLocalData() throws IOException {
     web.send(false);
     Guest moved = site.restore(site.kvm2, "main", "web", null);

@@ -243,10 +243,13 @@ final class LocalReader implements ReplicaReader {
     SourceId sender = row == null ? null : row.source();
     UUID base = row == null ? null : row.base();
     // An unreadable base stays current, so that no peer mistakes its parent for the newest state.
-    boolean exists =
-        listed.contains(base)
-            || context.read(tx -> tx.snapshots(source.found.disk().id())).stream()
-                .anyMatch(each -> each.id().equals(base));
+    Instant baseCreated =
+        context.read(tx -> tx.snapshots(source.found.disk().id())).stream()
+            .filter(each -> each.id().equals(base))
+            .map(each -> Instant.ofEpochMilli(each.createdMillis()))
+            .findFirst()
+            .orElse(null);
+    boolean exists = listed.contains(base) || baseCreated != null;
     // A sender that identifies itself sets the base when its transfer is complete.
     boolean unfinished = sender != null && base == null;
     return new ReplicaDisk(
@@ -258,7 +261,8 @@ final class LocalReader implements ReplicaReader {
         unreadable,
         row == null ? null : row.vmId(),
         formerNames(source, source.found.disk().id()),
-        context.read(tx -> SuccessionRow.of(tx, source.found.disk())).generation());
+        context.read(tx -> SuccessionRow.of(tx, source.found.disk())).generation(),
+        baseCreated);
   }
 
   /// The nearest listed snapshot that a layer is backed by.

@@ -105,7 +105,8 @@ final class ReadServer {
           disk.current(),
           disk.vmId(),
           String.join(",", disk.formerNames()),
-          disk.generation());
+          disk.generation(),
+          disk.currentCreated() == null ? "" : disk.currentCreated().toEpochMilli());
       for (ReplicaSnapshot each : disk.snapshots()) {
         wire.line(
             "snapshot",

@@ -121,7 +121,8 @@ final class RemoteReader implements ReplicaReader {
                       new ArrayList<>(),
                       line.optionalId(5),
                       line.optionalNames(6),
-                      line.has(7) ? line.number(7, Succession.MAX_GENERATION) : 0));
+                      line.has(7) ? line.number(7, Succession.MAX_GENERATION) : 0,
+                      line.has(8) && line.textOrNull(8) != null ? line.time(8) : null));
           case "unreadable" -> disks.getLast().unreadable().add(line.name(1));
           case "snapshot" -> disks.getLast().snapshots().add(snapshot(line));
           default -> listed.add(StateOffers.read(wire, line.expect("state")));

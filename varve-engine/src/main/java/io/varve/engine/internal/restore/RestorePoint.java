@@ -92,28 +92,46 @@ record RestorePoint(
   /// that the other disks have passed or abandoned, or that is of an earlier generation.
   private static @Nullable ReplicaState currentState(ReplicaInventory inventory, ReplicaVm vm) {
     Map<String, ReplicaState> last = new HashMap<>();
+    List<ReplicaDisk> unreadable = new ArrayList<>();
     for (ReplicaDisk disk : vm.disks()) {
       if (disk.generation() < vm.generation()) {
         continue;
       }
       if (inventory.isCurrentUnreadable(disk)) {
-        throw new DamagedException(
-            ProblemCode.CORRUPT_IMAGE,
-            "the current snapshot of the replica '%s' cannot be read".formatted(disk.name()),
-            ("Scrub the pool of the replica, or name an older snapshot. " + newest(disk)).strip());
+        unreadable.add(disk);
+        continue;
       }
       currentBranch(disk).stream()
           .flatMap(each -> definedStates(vm).filter(state -> state.contains(each.id())))
           .findFirst()
           .ifPresent(state -> last.put(disk.name(), state));
     }
-    return last.values().stream()
-        .max(
-            Comparator.comparing((ReplicaState state) ->
-                    state.disks().stream()
-                        .allMatch(each -> state.equals(last.getOrDefault(each.disk(), state))))
-                .thenComparing(ReplicaState::taken))
-        .orElse(null);
+    ReplicaState current =
+        last.values().stream()
+            .max(
+                Comparator.comparing((ReplicaState state) ->
+                        state.disks().stream()
+                            .allMatch(each -> state.equals(last.getOrDefault(each.disk(), state))))
+                    .thenComparing(ReplicaState::taken))
+            .orElse(null);
+    for (ReplicaDisk disk : unreadable) {
+      if (current == null || !hasLeft(disk, current)) {
+        throw new DamagedException(
+            ProblemCode.CORRUPT_IMAGE,
+            "the current snapshot of the replica '%s' cannot be read".formatted(disk.name()),
+            ("Scrub the pool of the replica, or name an older snapshot. " + newest(disk)).strip());
+      }
+    }
+    return current;
+  }
+
+  /// True if a state is complete without this disk, and later than the disk's last snapshot.
+  private static boolean hasLeft(ReplicaDisk disk, ReplicaState state) {
+    Instant created = disk.currentCreated();
+    return created != null
+        && created.isBefore(state.taken())
+        && state.missingDisks().isEmpty()
+        && state.disks().stream().noneMatch(each -> each.disk().equals(disk.name()));
   }
 
   /// The snapshots that have or had a name. An earlier version recorded no former names, so the
