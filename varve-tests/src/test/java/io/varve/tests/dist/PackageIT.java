@@ -8,6 +8,7 @@ import io.varve.cli.demo.BootSector;
 import io.varve.testkit.Extended;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.Rotated;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The package as people install it: made by a clone of this repository, which is gone before the
 /// program runs. No other Java is in reach.
 @Tag("package")
+@Rotated(0)
 class PackageIT {
   private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 3 : 42;
 

@@ -3,6 +3,7 @@ package io.varve.tests.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Rotated;
 import io.varve.testkit.ThreeHosts;
 import io.varve.tests.Checkout;
 import java.io.BufferedReader;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// suspended, and has mounted the file system again when they resume, so that nothing but Varve
 /// stops their renames and their new descriptors.
 @Tag("cluster")
+@Rotated(2)
 class StaleHostIT {
   @TempDir Path folder;
 
