@@ -134,8 +134,10 @@ public interface DiskHost {
 
   /// @param files the disks in virtual pools that it opens as files, for writing
   /// @param mostLayers the deepest chain with which it starts
-  /// @param guestIsServed its running or saved guest has a disk from a server
-  record NextStart(List<String> files, int mostLayers, boolean guestIsServed) {}
+  /// @param guestIsServed its running or saved guest has a disk from a server, or may have one
+  /// @param served the disks of this home that it gets from a server
+  record NextStart(
+      List<String> files, int mostLayers, boolean guestIsServed, List<String> served) {}
 
   /// Lets the QEMU of a registered VM connect to the server's disks, now and after restarts.
   ///

@@ -40,6 +40,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return null;
   }
 
+  /// What the VM will have at its next start, apart from the files of [#references].
+  default StoredDevices storedDevices() throws VmException {
+    return StoredDevices.NONE;
+  }
+
   /// Null unless its hypervisor starts it when the host boots.
   default @Nullable StartHazard autostart() throws VmException {
     return null;

@@ -71,8 +71,8 @@ public interface VmStorage {
   /// Starts copying a disk of the running VM into an existing qcow2 file of the same size. The copy
   /// outlives this process, and ends when the VM stops.
   ///
-  /// @param shallow copy only the top file, because the target's backing file has the same content
-  ///   as the disk's. Otherwise the target must read as zeros
+  /// @param shallow copy only the top file, because the target already reads as the disk's backing
+  ///   file does. Otherwise the target must read as zeros
   void startCopy(String device, Path target, boolean shallow) throws VmException;
 
   /// Null if the device has no copy, also after one has failed.

@@ -18,6 +18,7 @@ import io.varve.ops.machine.VmResults;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Switches the disks of a VM one after another. A VM with both kinds of disk works, so an
 /// interrupted request needs no recovery, and repeating it switches the rest.
@@ -62,10 +63,13 @@ record VmSwitch(OperationContext context, DiskHost host, VmView vm, DiskHost.Nex
       throw new RefusedException(
           ProblemCode.VM_RUNS,
           "the guest of VM '%s' is using served disks".formatted(vm.name()),
-          "Shut the VM down first.");
+          "Shut the VM down first. If it was saved, resume it before that.");
     }
     List<String> served =
-        VmResults.disksInPools(vm).stream().filter(disk -> !next.files().contains(disk)).toList();
+        Stream.concat(VmResults.disksInPools(vm).stream(), next.served().stream())
+            .filter(disk -> !next.files().contains(disk))
+            .distinct()
+            .toList();
     views(served).forEach(this::requireStartable);
     List<String> switched = new ArrayList<>();
     for (String disk : served) {

@@ -112,6 +112,55 @@ class NextStartIT {
   }
 
   @Test
+  void aVmThatWasSavedToAFileKeepsItsFiles() throws IOException {
+    defineWithTwoDisks();
+    cli.ok("vm", "snapshot", "web@a");
+    cli.ok("pool", "create", "q", bed.folder.resolve("q").toString());
+    bed.start("web");
+    String image = bed.folder.resolve("web.save").toString();
+    bed.virsh("save", "web", image);
+
+    assertThat(refused("vm release web --to " + bed.folder)).contains("virsh restore");
+    assertThat(refused("vm move web --pool q")).contains("virsh restore");
+    // The saved guest has files, although the definition names the server.
+    try (TypedServer _ = bed.serve()) {
+      cli.ok("vm", "serve", "web");
+      cli.ok("schedule", "set", "vm:web", "--keep", "7d");
+      cli.ok("upkeep");
+      assertThat(refused("vm serve web --off")).contains("saved");
+      bed.virsh("restore", image, "--running");
+      cli.ok("vm", "serve", "web", "--off");
+    }
+    bed.virsh("save", "web", image);
+    assertThat(cli.ok("vm", "revert", "web@a", "--yes").err()).contains("do not restore it");
+  }
+
+  @Test
+  void devicesOfTheNextStartAreHandledOrNamed() throws IOException {
+    defineWithTwoDisks();
+    bed.start("web");
+    cli.ok("disk", "create", "p/extra", "8M");
+    String devices =
+        "<filesystem><source dir='/srv'/><target dir='srv'/></filesystem>"
+            + "<hostdev mode='subsystem' type='usb'><source><address bus='1' device='2'/></source>"
+            + "</hostdev></devices>";
+    bed.store(
+        bed.stored("web")
+            .replaceAll("(type='usb'[^>]*) model='none'", "$1")
+            .replace("</devices>", devices));
+    try (TypedServer _ = bed.serve()) {
+      cli.ok("attach", "p/extra", "--vm", "web");
+      assertThat(cli.ok("vm", "snapshot", "web@a", "--json").out())
+          .contains("p/extra", "shared folder /srv");
+      assertThat(cli.ok("vm", "adopt", daemon.uri() + "#web", "--dry-run").out())
+          .contains("USB passthrough");
+      assertThat(refused("vm release web --to " + bed.folder)).contains("vm serve web --off");
+      cli.ok("vm", "serve", "web", "--off");
+    }
+    assertThat(bed.stored("web")).contains(bed.file("extra").toString());
+  }
+
+  @Test
   void serveSwitchesAllDisksOfARunningVmAtItsNextStart() throws IOException {
     defineWithTwoDisks();
     String settings = bed.settings("web");

@@ -13,6 +13,7 @@ import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -169,6 +170,75 @@ class VmAdoptIT {
     assertThat(bed.stored("shop")).contains(files[0].toString(), files[1].toString());
     assertThat(qemu.img("info", files[0].toString()).ok().out()).doesNotContain("backing");
     assertThat(GuestNumbers.requireWhole(scratch, files)).isGreaterThan(one);
+  }
+
+  @Test
+  void aStoppedVmIsToldWhatItsAdoptionWouldBreak() throws IOException {
+    Path file = image("old.qcow2");
+    qemu.img("snapshot", "-c", "inside", file.toString()).ok();
+    qemu.img("bitmap", "--add", file.toString(), "nightly").ok();
+    daemon.define("old", file);
+    assertThat(adopt("old", "--dry-run")).contains("vda loses its dirty bitmaps");
+
+    bed.start("old");
+    bed.virsh("save", "old", bed.folder.resolve("old.save").toString());
+    assertThat(cli.run(adoption("old")).err()).contains("stopped by virsh save");
+  }
+
+  private Path preallocated(String name) throws IOException {
+    Path file = bed.folder.resolve(name + ".qcow2");
+    qemu.img("create", "-f", "qcow2", "-o", "preallocation=metadata", file.toString(), "256M").ok();
+    LibvirtDaemon.give(file);
+    fill(file, 0, 1);
+    fill(file, 1, 2);
+    return file;
+  }
+
+  private static long allocatedKib(Path path) throws IOException {
+    String out = ToolRun.of(List.of("du", "-sk", path.toString())).ok().out();
+    return Long.parseLong(out.substring(0, out.indexOf('\t')));
+  }
+
+  @Test
+  void aLiveCopyLeavesTheHolesOfAPreallocatedImage() throws IOException {
+    daemon.define("thin", preallocated("thin"));
+    bed.start("thin");
+
+    assertThat(adopt("thin", "--copy", "--dry-run")).contains("is preallocated");
+    adopt("thin", "--copy");
+    assertThat(allocatedKib(bed.folder.resolve("pool/layers"))).isLessThan(4096);
+
+    // The active layer is larger than the frozen one, hides a part of it, and adds to it.
+    bed.virsh("destroy", "thin");
+    cli.ok("disk", "resize", "thin", "512M");
+    qemu.io(bed.file("thin"), List.of("write -z 0 64k", "write -P 3 2M 4k"));
+    bed.start("thin");
+    Path out = Files.createDirectory(bed.folder.resolve("out"));
+    cli.ok("vm", "release", "thin", "--to", out.toString());
+    bed.virsh("destroy", "thin");
+
+    Path released = out.resolve("thin.qcow2");
+    assertThat(allocatedKib(released)).isLessThan(4096);
+    qemu.img("check", released.toString()).ok();
+    qemu.img("compare", released.toString(), bed.file("thin").toString()).ok();
+    qemu.io(released, List.of("read -P 0 0 64k", "read -P 2 1M 64k", "read -P 3 2M 4k"));
+    bed.start("thin");
+  }
+
+  @Test
+  void aPreallocatedActiveLayerNeedsASnapshotBeforeALiveCopy() throws IOException {
+    cli.ok("disk", "adopt", "p/wide", preallocated("wide").toString());
+    daemon.define("wide", bed.file("wide"));
+    cli.ok("vm", "add", "wide", "libvirt:" + daemon.uri() + "#wide");
+    bed.start("wide");
+    cli.ok("pool", "create", "q", bed.folder.resolve("q").toString());
+    String out = Files.createDirectory(bed.folder.resolve("out")).toString();
+
+    assertThat(cli.run("vm", "move", "wide", "--pool", "q").err()).contains("fill its holes");
+    assertThat(cli.run("vm", "release", "wide", "--to", out).err()).contains("fill its holes");
+    cli.ok("vm", "snapshot", "wide@frozen");
+    cli.ok("vm", "release", "wide", "--to", out);
+    assertThat(allocatedKib(Path.of(out))).isLessThan(4096);
   }
 
   @Test

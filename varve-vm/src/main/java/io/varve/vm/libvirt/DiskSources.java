@@ -36,6 +36,9 @@ final class DiskSources {
       } else if (device.getAttribute("type").equals("pci")) {
         // It may be a storage controller.
         found.add(new NonFileDisk("hostdev" + i, "PCI passthrough device" + pci(device), true));
+      } else if (device.getAttribute("type").equals("usb")) {
+        // Most are no disks, so they must not prevent a restore or a snapshot with memory.
+        found.add(new NonFileDisk("hostdev" + i, "USB passthrough device", false));
       }
     }
     List<Element> shares = Xml.children(devices, "filesystem");

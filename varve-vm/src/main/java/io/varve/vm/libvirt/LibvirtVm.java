@@ -14,6 +14,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StartHazard;
+import io.varve.engine.vm.StoredDevices;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
@@ -100,6 +101,19 @@ final class LibvirtVm implements RunningVm {
       local(disk).ifPresent(file -> references.add(new DiskReference(file, saved, backing)));
     }
     return references;
+  }
+
+  @Override
+  public StoredDevices storedDevices() throws VmException {
+    return answer(() -> {
+      if (!domain.calls().persistent()) {
+        return StoredDevices.NONE;
+      }
+      Definition stored = new StoredDefinition(domain).read();
+      return new StoredDevices(
+          stored.disks().stream().flatMap(disk -> disk.served().stream()).toList(),
+          stored.nonFileDisks());
+    });
   }
 
   @Override

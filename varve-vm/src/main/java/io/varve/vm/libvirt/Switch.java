@@ -102,7 +102,7 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     if (DomainMigration.phase(domain) == GuestPhase.MIGRATING) {
       throw new VmException(
           "'" + domain.name() + "' is migrating to another host",
-          "Try again when the migration has finished.");
+          "Try again when the migration has finished. After virsh restore --paused, resume it.");
     }
     if (order.quiesce()) {
       requireRunning(domain, state);

@@ -151,7 +151,8 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     Set<String> devices = new HashSet<>();
     open.forEach(disk -> devices.add(disk.device()));
     served.forEach(disk -> devices.add(disk.device()));
-    return vm.references().stream()
+    List<ExcludedDisk> pending = new ArrayList<>(PendingDevices.of(vm, devices));
+    vm.references().stream()
         .filter(each -> !each.saved())
         .map(DiskReference::disk)
         .filter(disk -> !devices.contains(disk.device()))
@@ -162,6 +163,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
                 "file " + disk.file() + ", attached at the next start",
                 disk.writable(),
                 false))
-        .toList();
+        .forEach(pending::add);
+    return pending;
   }
 }

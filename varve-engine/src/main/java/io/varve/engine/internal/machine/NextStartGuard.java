@@ -46,8 +46,8 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  /// True if a registered VM was stopped by `virsh save` while it had one of these disks open as a
-  /// file.
+  /// True if a registered VM was stopped by `virsh save`, and one of these disks has layers. Only
+  /// the saved file shows whether the guest had them as files or from the server.
   public boolean isSavedToFile(String vm, List<Resolver.Found> disks) throws IOException {
     if (connector.registry().find(vm).filter(VmRegistry.Entry::hasDefinition).isEmpty()) {
       return false;
@@ -59,9 +59,30 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  private boolean isSavedToFile(RunningVm vm, List<Resolver.Found> disks) throws IOException {
+  private static boolean isSavedToFile(RunningVm vm, List<Resolver.Found> disks)
+      throws VmException {
+    return disks.stream().anyMatch(disk -> disk.site().virtual()) && isSavedToFile(vm);
+  }
+
+  /// True if the VM was stopped by `virsh save`.
+  public static boolean isSavedToFile(RunningVm vm) throws VmException {
     StoredVm stored = vm.stored();
-    return stored != null && stored.isSavedToFile() && !openedAsFiles(vm, disks).isEmpty();
+    return stored != null && stored.isSavedToFile();
+  }
+
+  /// Call before a VM gets other files for its disks. A restored guest would still use the old
+  /// ones.
+  public static void requireNotSavedToFile(Runner runner) throws VmException {
+    if (isSavedToFile(runner.vm())) {
+      throw savedToFile(runner.name());
+    }
+  }
+
+  public static RefusedException savedToFile(String vm) {
+    return new RefusedException(
+        ProblemCode.VM_REFUSED,
+        "VM '%s' was stopped by virsh save, and that file names its present disks".formatted(vm),
+        "Restore it first with virsh restore. If the file is no longer needed, start the VM.");
   }
 
   private void check(String vm, List<Resolver.Found> disks, boolean unattended) throws IOException {

@@ -11,6 +11,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmRegistry;
@@ -216,6 +217,7 @@ final class MovePlan {
       if (known == null || !device.writable() || (known.vm() != null && !known.equals(found))) {
         throw cannotFollow(runner, device, "read-only, a snapshot, or shared with another device");
       }
+      NextStartGuard.requireNotSavedToFile(runner);
       if (ImageUse.of(from.file(layer)).written()) {
         requireBlockCopy(runner, device);
       }
@@ -262,6 +264,10 @@ final class MovePlan {
       LayerFiles.requireUnwritten(active);
     }
     boolean running = ImageUse.of(active).written();
+    String vm = member.vm();
+    if (running && vm != null) {
+      MappedHoles.requireFew(active, address(disk), vm);
+    }
     boolean copied = !LayerTransfer.isOnFileSystemOf(active, to.folder());
     long bytes = 0;
     for (LayerRow layer : rows.layers()) {

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.relocate;
 
 import io.varve.engine.internal.disk.CopySource;
+import io.varve.engine.internal.disk.MakeDisk;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -14,9 +15,11 @@ import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.VmDisk;
+import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -84,7 +87,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
             boolean running = items.get(i).running;
             first.step("fill", () -> fill(it, content, running));
             if (running) {
-              first.step("mirror", () -> handover.copy(runner, false));
+              first.step("mirror", () -> handover.copy(runner, isPrefilled(content)));
             }
           }
           for (int i = 0; i < all.size(); i++) {
@@ -112,6 +115,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
       Ownership.of(it.from).giveTo(it.temporary);
       if (running) {
         Qcow2Create.create(file, Qcow2CreateOptions.ofSize(content.size()));
+        copyFrozenLayers(content, file);
       } else {
         new CopySource(context).toQcow2File(content, file, null);
       }
@@ -119,6 +123,21 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
     }
     Files.createLink(it.file, it.temporary);
     Directories.flush(LayerFiles.folderOf(it.file));
+  }
+
+  /// The frozen layers of a disk that has shrunk do not fit into its file.
+  private static boolean isPrefilled(Chain content) throws IOException {
+    return content.depth() > 1 && content.layers().get(1).size() <= content.size();
+  }
+
+  /// The block copy then adds only the active layer. It would also write the holes of the others.
+  private void copyFrozenLayers(Chain content, FileStorage file) throws IOException {
+    if (isPrefilled(content)) {
+      try (Qcow2Layer target = MakeDisk.openIn(file)) {
+        List<Layer> frozen = content.layers().subList(1, content.depth());
+        new CopySource(context).onto(null, Chain.of(frozen), target, "copy the snapshots' data");
+      }
+    }
   }
 
   @Override

@@ -92,6 +92,13 @@ final class VmAdoption {
       if (spec.dryRun()) {
         return scan.report(name, false);
       }
+      if (scan.hasPreallocated()) {
+        try (Runner runner = connect(name)) {
+          scan.freezePreallocated(runner);
+        }
+        scan.close();
+        return run();
+      }
       if (known == null) {
         vms.add(name, spec.address());
         registered = true;

@@ -12,6 +12,7 @@ import io.varve.engine.internal.disk.ImageFiles;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -107,12 +108,18 @@ final class VmRelease {
     OwnFiles files = new OwnFiles(context);
     try (Runner runner = connector.connectGuest(vm)) {
       VmStorage storage = Handover.storageOf(runner);
+      NextStartGuard.requireNotSavedToFile(runner);
       for (ServedDisk served : runner.vm().served()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' has %s from varve serve".formatted(vm, served.device()),
-            "Shut it down and give it the file: varve detach %s --vm %s"
-                .formatted(served.name(), vm));
+            "Shut it down and give it the files: varve vm serve %s --off".formatted(vm));
+      }
+      for (ServedDisk served : runner.vm().storedDevices().served()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '%s' gets %s from varve serve at its next start".formatted(vm, served.device()),
+            "Give it the files: varve vm serve %s --off".formatted(vm));
       }
       for (VmStorage.Drive drive : storage.drives()) {
         VmDisk device = drive.disk();
@@ -194,6 +201,9 @@ final class VmRelease {
         new KnownDamage(context).requireNone(disk.site(), disk.disk().activeLayer(), RangeSet.ALL);
         Chain content = open(disk, device, running || dryRun);
         items.add(new ReleaseDisks.Item(disk, device, content, file, running));
+        if (running) {
+          MappedHoles.requireFew(device.file(), disk.address(), vm);
+        }
         long bytes = CopyNeed.of(FreeSpaceGuard.in(context, directory), content);
         disks.add(
             new Relocation.Disk(

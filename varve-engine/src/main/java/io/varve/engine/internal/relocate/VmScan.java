@@ -7,9 +7,14 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.machine.NextStartGuard;
+import io.varve.engine.internal.machine.PendingDevices;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Policy;
@@ -19,13 +24,22 @@ import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
+import io.varve.image.BackingReference;
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileKey;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -53,6 +67,7 @@ public final class VmScan implements Closeable {
   private final List<ExcludedDisk> excluded = new ArrayList<>();
   private final List<String> notes = new ArrayList<>();
   private final Map<String, List<String>> snapshotNames = new LinkedHashMap<>();
+  private final List<SourceTree> preallocated = new ArrayList<>();
   private boolean running;
 
   public VmScan(Context context, PoolSite site, VmAdoptSpec spec) {
@@ -82,6 +97,9 @@ public final class VmScan implements Closeable {
     }
     for (SourceTree tree : trees) {
       plan(runner.name(), tree, foreign, shared(tree, drives, readers), drives);
+    }
+    if (!trees.isEmpty()) {
+      NextStartGuard.requireNotSavedToFile(runner);
     }
     notes.addAll(foreign.notes(snapshotNames));
     requirePossible();
@@ -131,6 +149,8 @@ public final class VmScan implements Closeable {
     }
     Set<String> attached = new HashSet<>();
     runner.vm().disks().forEach(disk -> attached.add(disk.device()));
+    runner.vm().served().forEach(disk -> attached.add(disk.device()));
+    excluded.addAll(PendingDevices.of(runner.vm(), attached));
     for (DiskReference reference : runner.vm().references()) {
       VmDisk disk = reference.disk();
       if (attached.add(disk.device())) {
@@ -195,6 +215,19 @@ public final class VmScan implements Closeable {
       // The block copy cannot leave out what the snapshots already have.
       bytes += Math.min(tree.top().size(), tree.top().storage().allocatedBytes());
     }
+    Qcow2Layer top = tree.top().qcow2();
+    if (!running
+        && top != null
+        && tree.top().needsConversion() != null
+        && !top.bitmaps().list().isEmpty()) {
+      notes.add("%s loses its dirty bitmaps: take a full backup next".formatted(device));
+    }
+    if (plan.mirrored() && top != null && MappedHoles.areMany(top)) {
+      preallocated.add(tree);
+      notes.add(
+          "%s is preallocated, so it first gets an overlay beside it, and becomes a snapshot"
+              .formatted(tree.top().file()));
+    }
     items.add(new Item(plan, tree, bytes));
     snapshotNames.put(device, plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList());
   }
@@ -231,6 +264,31 @@ public final class VmScan implements Closeable {
   /// The families to lock.
   public List<UUID> families() {
     return items.stream().map(item -> item.plan.family()).toList();
+  }
+
+  /// True if a block copy would fill the holes of a file; see [#freezePreallocated].
+  boolean hasPreallocated() {
+    return !preallocated.isEmpty();
+  }
+
+  /// Switches the running VM to an empty overlay of each such file, which makes this plan outdated.
+  /// The VM is complete before and after the switch, so there is nothing to recover.
+  void freezePreallocated(Runner runner) throws IOException {
+    List<NewLayer> overlays = new ArrayList<>();
+    for (SourceTree tree : preallocated) {
+      SourceImage top = tree.top();
+      UUID id = context.newId();
+      Path file = top.file().resolveSibling("varve-overlay-" + id + PoolSite.SUFFIX);
+      try (FileStorage storage = FileStorage.createPrivate(file, LockMode.WRITER)) {
+        Ownership.of(top.file()).giveTo(file);
+        BackingReference backing = Overlays.reference(top.file().toString());
+        Qcow2Create.create(storage, Qcow2CreateOptions.ofSize(top.size()).withBacking(backing));
+        storage.flush();
+      }
+      Directories.flush(LayerFiles.folderOf(file));
+      overlays.add(new NewLayer(tree.drive().disk(), file, id));
+    }
+    runner.vm().switchTo(overlays, new SwitchOrder(false, null, null));
   }
 
   public Relocation report(String vm, boolean done) {

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.serve;
 
+import io.varve.engine.DiskAddress;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.LayerLimits;
+import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
@@ -13,6 +17,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.SocketGroup;
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
@@ -41,10 +46,23 @@ record VmServing(Context context, VmConnector connector) {
         }
       }
       boolean guest = runner.vm().state() != VmState.OFF || runner.vm().managedSave() != null;
+      List<String> served = new ArrayList<>();
+      for (ServedDisk export : runner.vm().storedDevices().served()) {
+        try {
+          DiskAddress address = DiskAddress.parse(export.name());
+          if (address.snapshot() == null) {
+            served.add(new Resolver(context).disk(address).address());
+          }
+        } catch (NotFoundException | InvalidRequestException _) {
+          // It is an export of another server.
+        }
+      }
+      guest |= NextStartGuard.isSavedToFile(runner.vm());
       return new DiskHost.NextStart(
           files,
           new LayerLimits(context.config()).of(runner.vm()),
-          guest && !runner.vm().served().isEmpty());
+          guest && !runner.vm().served().isEmpty(),
+          served);
     }
   }
 

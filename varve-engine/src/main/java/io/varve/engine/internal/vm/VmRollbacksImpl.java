@@ -6,6 +6,7 @@ import io.varve.engine.Names;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -111,6 +112,15 @@ record VmRollbacksImpl(
       Machine machine = disks.of(vm);
       RevertPlan plan = plan(machine, snapshot, spec);
       plan.requireAllowed();
+      if (!machine.runs()
+          && new NextStartGuard(context, connector).isSavedToFile(vm, machine.found())) {
+        context
+            .config()
+            .progress()
+            .warning(
+                "if VM '%s' has a file from virsh save, do not restore it after this revert"
+                    .formatted(vm));
+      }
       List<VmCloneChange> changes = new ArrayList<>();
       List<String> warnings =
           plan.steps().size() > 1
