@@ -117,6 +117,16 @@ class ReplicaRepairTest {
   }
 
   @Test
+  void theDeleteOfASnapshotWithADestroyedHeaderDoesNotBlockItsRepair() throws IOException {
+    damage("usb", "QFI");
+    bed.varve().snapshots().delete(List.of(DiskAddress.parse("usb/shop@first")));
+
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main"));
+    assertThat(Integrity.of(bed.varve()).scrub(ScrubSpec.of("usb")).damage()).isEmpty();
+    assertThat(verify().comparisons()).allMatch(ReplicaComparison::equal);
+  }
+
+  @Test
   void aDamagedSourceIsNotTrustedBecauseItsLaterSnapshotsLackChecksums() throws IOException {
     damage("main", DATA);
     bed.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, false, null));

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.journal;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
@@ -26,7 +29,7 @@ final class HeaderUpdate {
   private int inUse;
   private ChainIndexes.@Nullable Change change;
 
-  /// @param mayBeInUse skip layers that another process has open
+  /// @param mayBeInUse skip layers that another process has open, and those with a damaged header
   HeaderUpdate(
       ChainIndexes indexes, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
     this.indexes = indexes;
@@ -46,6 +49,12 @@ final class HeaderUpdate {
       changed.add(layer);
     } catch (ImageInUseException e) {
       if (!mayBeInUse) {
+        throw e;
+      }
+      inUse++;
+    } catch (ImageException e) {
+      // The repair writes a new header from the rows, and would wait for this operation.
+      if (!mayBeInUse || !(Problems.of(e) instanceof DamagedException)) {
         throw e;
       }
       inUse++;

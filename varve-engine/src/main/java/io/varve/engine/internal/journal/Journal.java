@@ -14,6 +14,7 @@ import io.varve.engine.internal.pool.LocalIntents;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -227,6 +228,12 @@ public final class Journal {
       } catch (BusyException | DamagedException | ImageInUseException e) {
         // Another home or an administrator must recover it, and it blocks nothing.
         mark(List.of(row), Problems.of(e));
+      } catch (ImageException e) {
+        // A damaged file must not prevent the scrub that repairs it.
+        if (!(Problems.of(e) instanceof DamagedException damage)) {
+          throw e;
+        }
+        mark(List.of(row), damage);
       }
     }
   }
