@@ -249,7 +249,7 @@ public final class DisksImpl implements Disks {
     return (found.size() < MANY ? found.stream() : found.parallelStream())
             .map(each -> {
               UUID family = each.disk().family();
-              DiskView view = diskViews.of(each, Objects.requireNonNull(families.get(family)));
+              DiskView view = view(each, Objects.requireNonNull(families.get(family)));
               return withChainProblem(
                   view, each.disk(), Objects.requireNonNull(chains.get(family)));
             })
@@ -258,6 +258,10 @@ public final class DisksImpl implements Disks {
             .stream()
             .map(DiskViews::marked)
             .toList();
+  }
+
+  private DiskView view(Resolver.Found disk, Family family) {
+    return Problems.guard(() -> EngineCall.asOneLook(() -> diskViews.of(disk, family)));
   }
 
   /// Adds any missing or replaced layer as the view's problem.

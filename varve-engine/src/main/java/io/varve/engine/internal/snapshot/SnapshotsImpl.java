@@ -16,6 +16,7 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -160,7 +161,8 @@ public final class SnapshotsImpl implements Snapshots {
 
   @Override
   public List<SnapshotView> list(DiskAddress disk) {
-    return Problems.guard(() -> snapshotViews.list(operations.look(disk)));
+    return Problems.guard(
+        () -> EngineCall.asOneLook(() -> snapshotViews.list(operations.look(disk))));
   }
 
   @Override
