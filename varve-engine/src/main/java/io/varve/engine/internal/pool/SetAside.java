@@ -31,8 +31,9 @@ public final class SetAside {
   /// Keeps a damaged file that is about to be replaced, as a hard link. Returns that link.
   public Path keep(Fence fence, Path file) throws IOException {
     Path to = unused(file.getFileName() + ".damaged");
-    Files.createLink(fence.staged(to), file);
-    fence.publishNew(to);
+    if (!fence.addName(file, to)) {
+      throw new IOException("cannot link " + file + " to " + to);
+    }
     Directories.flush(site.root().resolve(FOLDER));
     return to;
   }

@@ -96,24 +96,25 @@ final class VmAdoption {
         try (Runner runner = connect(name)) {
           scan.freezePreallocated(runner);
         }
-        scan.close();
-        return run();
+      } else {
+        if (known == null) {
+          vms.add(name, spec.address());
+          registered = true;
+        }
+        if (!scan.families().isEmpty()) {
+          adopt(site, name, scan, scan.families());
+        }
+        finish(name, scan);
+        return scan.report(name, true);
       }
-      if (known == null) {
-        vms.add(name, spec.address());
-        registered = true;
-      }
-      if (!scan.families().isEmpty()) {
-        adopt(site, name, scan, scan.families());
-      }
-      finish(name, scan);
-      return scan.report(name, true);
     } catch (IOException | RuntimeException e) {
       if (registered) {
         unregisterIfUnchanged(name, e);
       }
       throw e;
     }
+    // The VM has new overlays, so the plan is made again.
+    return run();
   }
 
   /// A record has no identity until its VM has been reached.
