@@ -28,6 +28,8 @@ module io.varve.ops {
       io.varve.server;
   exports io.varve.ops.disk to
       io.varve.cli;
+  exports io.varve.ops.failover to
+      io.varve.server;
   exports io.varve.ops.scrub to
       io.varve.server;
   exports io.varve.ops.token to
@@ -68,6 +70,8 @@ module io.varve.ops {
   opens io.varve.ops to
       tools.jackson.databind;
   opens io.varve.ops.auth to
+      tools.jackson.databind;
+  opens io.varve.ops.failover to
       tools.jackson.databind;
   opens io.varve.ops.token to
       tools.jackson.databind;

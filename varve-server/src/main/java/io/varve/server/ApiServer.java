@@ -109,7 +109,7 @@ final class ApiServer implements Closeable {
     MigrationService.register(
         varve, disks, dispatcher, options.folder(), options.environment(), tasks, log);
     CommandRelay.register(dispatcher.handlers(), dispatcher::operations);
-    takeover = TakeoverService.register(varve, dispatcher, tasks, log);
+    takeover = TakeoverService.register(varve, dispatcher, options.environment(), tasks, log);
     membership.register(dispatcher.handlers());
     dispatcher
         .membership()

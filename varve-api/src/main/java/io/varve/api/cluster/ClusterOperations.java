@@ -4,6 +4,7 @@ package io.varve.api.cluster;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
 import io.varve.api.Placement;
+import java.util.List;
 
 /// The operations on the cluster's membership. All but [#SHOW] run only in a server.
 public final class ClusterOperations {
@@ -64,6 +65,18 @@ public final class ClusterOperations {
           .runs(Placement.LOCAL)
           .internal()
           .returns(StoreReply.class);
+
+  public static final Operation<ListClusterVms, List<ClusterVm>> VMS =
+      Operation.get("listClusterVms", "/cluster/vms", ListClusterVms.class)
+          .requires(Permission.VIEW, "Lists the cluster's VMs, and whether they run as they should")
+          .runs(Placement.LOCAL)
+          .returnsList(ClusterVm.class);
+
+  public static final Operation<SetVm, ClusterVm> SET_VM =
+      Operation.put("setVm", "/vms/{vm}/settings", SetVm.class)
+          .requires(Permission.ADMINISTER, "Sets whether and in which order a VM is restarted")
+          .runs(Placement.QUORUM)
+          .returns(ClusterVm.class);
 
   private ClusterOperations() {}
 }

@@ -18,7 +18,8 @@ public record HostTakenOver(
 
   public record Vm(
       String name,
-      @Doc("It is defined and registered on this host.") boolean defined,
+      @Doc("It is defined and registered on its new host.") boolean defined,
       boolean started,
-      @Doc("Why it is not defined, or failed to start.") @Nullable String problem) {}
+      @Doc("Why it is not defined, or failed to start.") @Nullable String problem,
+      @Doc("Its new host; null if it has none.") @Nullable String host) {}
 }

@@ -5,7 +5,9 @@ import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-@Doc("Moves the disks and VMs of a host whose lease has expired to the host that gets the request.")
+@Doc(
+    "Moves the disks and VMs of a host whose lease has expired to the host that gets the request."
+        + " VMs that do not fit there go to the host with the most free memory.")
 public record TakeOverHost(
     @Doc("The name of the failed host.") String host,
     @Doc("Start the VMs that were running.") boolean restart,

@@ -15,5 +15,7 @@ public record TakeoverPlan(
     @Doc("Its libvirt VMs that have disks in shared pools.") List<Vm> vms) {
   public record Vm(
       String name,
-      @Doc("Why no other host can run it; null if one can.") @Nullable String obstacle) {}
+      @Doc("Why no other host can run it; null if one can.") @Nullable String obstacle,
+      @Doc("The host that would get it now; null if none would.") @Nullable String host,
+      @Doc("False if it would run there without enough free memory.") boolean fits) {}
 }

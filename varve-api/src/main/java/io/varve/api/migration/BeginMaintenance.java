@@ -6,5 +6,5 @@ import org.jspecify.annotations.Nullable;
 
 public record BeginMaintenance(
     String host,
-    @Doc("The host that gets all its VMs. By default, each goes to the one with the fewest.")
+    @Doc("The host that gets all its VMs. By default, each goes where most memory is free.")
         @Nullable String to) {}

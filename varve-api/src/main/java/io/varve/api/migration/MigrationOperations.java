@@ -44,6 +44,12 @@ public final class MigrationOperations {
           .runs(Placement.LOCAL)
           .returns(Maintenance.class);
 
+  public static final Operation<ShowMaintenancePlan, MaintenancePlan> PLAN_MAINTENANCE =
+      Operation.get("showMaintenancePlan", "/hosts/{host}/maintenance", ShowMaintenancePlan.class)
+          .requires(Permission.ADMINISTER, "Shows where a host's maintenance would put its VMs")
+          .runs(Placement.LOCAL)
+          .returns(MaintenancePlan.class);
+
   public static final Operation<EndMaintenance, Maintenance> END_MAINTENANCE =
       Operation.delete("endMaintenance", "/hosts/{host}/maintenance", EndMaintenance.class)
           .requires(Permission.ADMINISTER, "Ends the maintenance of a host")

@@ -235,7 +235,7 @@ final class ClusterGroup {
   @Command(
       name = "status",
       description = {
-        "Shows the members and the quorum.",
+        "Shows the members, the quorum and the VMs.",
         "Exits with 1 if this host is a member and has no quorum.",
       },
       footerHeading = "%nExample:%n",
@@ -248,6 +248,9 @@ final class ClusterGroup {
       print(session, status);
       if (status.id() != null && !session.script() && !session.json()) {
         session.also(takeoverHints(status));
+        if (status.quorum()) {
+          VmSet.printVms(session);
+        }
         PoolSharingCommands.printOwners(session);
       }
     }

@@ -4,7 +4,9 @@ package io.varve.cli.command;
 import io.varve.api.migration.BeginMaintenance;
 import io.varve.api.migration.EndMaintenance;
 import io.varve.api.migration.Maintenance;
+import io.varve.api.migration.MaintenancePlan;
 import io.varve.api.migration.MigrationOperations;
+import io.varve.api.migration.ShowMaintenancePlan;
 import io.varve.cli.UsageException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,13 +21,14 @@ import picocli.CommandLine.Parameters;
     name = "maintenance",
     description = {
       "Migrates a host's VMs away, so that it can be rebooted or upgraded.",
-      "The host is marked first: it receives no migrations and is not taken over"
-          + " automatically until --end. Each running libvirt VM then goes to the host with the"
-          + " fewest VMs. The command fails if anything is left running, and may be repeated. VMs"
-          + " that are off stay, and no VM moves back by itself.",
+      "The host is marked first: it receives no migrations and is not taken over automatically"
+          + " until --end. Each running libvirt VM then goes to the host with the most free memory."
+          + " The command fails if anything is left running, and may be repeated. VMs that are off"
+          + " stay, and no VM moves back by itself.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
+      "  varve host maintenance h1 --dry-run",
       "  varve host maintenance h1",
       "  varve host maintenance h1 --to h3",
       "  varve host maintenance h1 --end",
@@ -40,10 +43,27 @@ final class HostMaintenanceAction extends Action {
   @Option(names = "--end", description = "end the maintenance")
   boolean end;
 
+  @Option(names = "--dry-run", description = "show where its VMs would go")
+  boolean dryRun;
+
   @Override
   void run(Session session) throws IOException {
     if (end && to != null) {
       throw new UsageException("--end migrates nothing", "omit --to");
+    }
+    if (end && dryRun) {
+      throw new UsageException("--end migrates nothing", "omit --dry-run");
+    }
+    if (dryRun) {
+      MaintenancePlan plan =
+          session.callServer(
+              MigrationOperations.PLAN_MAINTENANCE, new ShowMaintenancePlan(host, to));
+      session.answer(
+          plan,
+          plan.vms().isEmpty()
+              ? List.of("host " + host + ": has no VM to move")
+              : plan.vms().stream().map(HostTakeover::describe).toList());
+      return;
     }
     if (end) {
       session.answer(

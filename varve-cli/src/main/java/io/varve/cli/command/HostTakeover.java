@@ -24,7 +24,8 @@ import picocli.CommandLine.Parameters;
       "Takes the disks and VMs of a failed host.",
       "Run it on the host that should get them, once the failed host's lease has",
       "expired. It fences that host, waits for its locks, recovers its disks and",
-      "defines its libvirt VMs here. Flushed writes survive; others may be lost.",
+      "defines its libvirt VMs here. A VM that does not fit goes to the host with the",
+      "most free memory. Flushed writes survive; others may be lost.",
       "",
       "Fencing evicts the host from CephFS, and first runs the program 'fence' in the",
       "home if there is one. A lock is never broken: if the host keeps one, that disk",
@@ -81,14 +82,22 @@ final class HostTakeover extends Action {
     if (plan.suspended() != null) {
       lines.add("nothing is automatic now: " + plan.suspended());
     }
-    for (TakeoverPlan.Vm vm : plan.vms()) {
-      lines.add(
-          "VM %s: %s"
-              .formatted(
-                  vm.name(),
-                  vm.obstacle() == null ? "can be restarted" : "cannot move: " + vm.obstacle()));
-    }
+    plan.vms().forEach(vm -> lines.add(describe(vm)));
     return lines;
+  }
+
+  static String describe(TakeoverPlan.Vm vm) {
+    return "VM %s: %s".formatted(vm.name(), outcome(vm));
+  }
+
+  private static String outcome(TakeoverPlan.Vm vm) {
+    if (vm.obstacle() != null) {
+      return "cannot move: " + vm.obstacle();
+    }
+    if (vm.host() == null) {
+      return "no host is available for it";
+    }
+    return "goes to " + vm.host() + (vm.fits() ? "" : ", which has too little free memory");
   }
 
   static String describe(PoolTakeover pool) {

@@ -42,6 +42,7 @@ import picocli.CommandLine.Parameters;
       VmSnapshots.Revert.class,
       VmPower.Start.class,
       VmPower.Stop.class,
+      VmSet.class,
       VmResume.class,
       VmClone.class,
       VmServe.class,

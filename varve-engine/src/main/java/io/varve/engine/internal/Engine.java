@@ -349,6 +349,7 @@ public final class Engine
         parts.operations(),
         parts.connector(),
         parts.vmDisks(),
+        parts.definitions(),
         parts.migratingGuests());
   }
 

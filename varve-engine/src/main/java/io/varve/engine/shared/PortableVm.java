@@ -4,6 +4,8 @@ package io.varve.engine.shared;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The information that another host needs to define a VM. The definition can run any program
@@ -23,4 +25,19 @@ public record PortableVm(
     List<String> exports,
     List<UUID> disks,
     boolean firmware,
-    @Nullable String obstacle) {}
+    @Nullable String obstacle) {
+
+  /// libvirt always prints this element in KiB.
+  private static final Pattern MEMORY =
+      Pattern.compile("<memory [^>]*unit=['\"]KiB['\"][^>]*>(\\d{1,15})</memory>");
+
+  /// The guest's memory; 0 if the definition does not state it.
+  public long memoryBytes() {
+    Matcher match = MEMORY.matcher(definition);
+    return match.find() ? Long.parseLong(match.group(1)) << 10 : 0;
+  }
+
+  public PortableVm withAddress(String other) {
+    return new PortableVm(name, other, definition, files, exports, disks, firmware, obstacle);
+  }
+}

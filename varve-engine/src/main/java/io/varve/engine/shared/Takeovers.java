@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneChange;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -42,7 +43,26 @@ public interface Takeovers {
   /// The names of this home's VMs that have a stored definition.
   List<String> definedVms();
 
-  /// Describes a VM of this home; null if it has no persistent definition or no shared disk.
+  /// The permanent ID of a listed VM; null if there is none, or it has no disk in a pool.
+  @Nullable UUID idOf(String vm);
+
+  /// The permanent ID of the VM that the pools record with this name and these disks; null if none.
+  @Nullable UUID idOf(PortableVm vm);
+
+  /// The names of the VMs that are registered in this home, by their IDs. It uses no pool.
+  Map<UUID, String> registered();
+
+  /// True if a VM was deleted or unregistered. Meaningful only while all its pools are available.
+  boolean isRemoved(UUID vm);
+
+  /// The names of the pools that contain a VM's disks.
+  List<String> poolsOf(PortableVm vm);
+
+  /// Asks the hypervisor about a registered VM.
+  VmPower power(String vm);
+
+  /// Describes a VM of this home; null if it has no persistent definition or no shared disk. Throws
+  /// if one of its pools is unavailable.
   @Nullable PortableVm describe(String vm);
 
   /// Stores a VM's definition on this host, with the current layers of its disks. Returns what was
@@ -54,7 +74,7 @@ public interface Takeovers {
   /// Registers a VM of [#define] in this home, and records that its disks are here.
   void register(PortableVm vm);
 
-  /// Starts a registered VM, unless it is running.
+  /// Starts a registered VM on the current layers of its disks, unless it is running.
   void start(PortableVm vm);
 
   /// Stops a VM of this home at once, without using any pool. Returns false if it was not running.

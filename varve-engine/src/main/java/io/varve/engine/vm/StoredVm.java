@@ -76,6 +76,12 @@ public interface StoredVm {
     return false;
   }
 
+  /// True if the VM is off because its guest or an administrator has stopped it. False after a
+  /// crash, and if the hypervisor no longer knows the reason.
+  default boolean isStoppedOnRequest() throws VmException {
+    return false;
+  }
+
   /// The version of the program that stores the definition, such as `libvirt 11.3.0`.
   default String managerVersion() throws VmException {
     return "";

@@ -63,6 +63,12 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_PAUSED_IOERROR`
   private static final int PAUSED_IOERROR = 5;
 
+  /// `VIR_DOMAIN_SHUTOFF_SHUTDOWN`
+  private static final int SHUTOFF_SHUTDOWN = 1;
+
+  /// `VIR_DOMAIN_SHUTOFF_DESTROYED`
+  private static final int SHUTOFF_DESTROYED = 2;
+
   /// `VIR_DOMAIN_SHUTOFF_SAVED`
   private static final int SHUTOFF_SAVED = 5;
 
@@ -158,6 +164,17 @@ public final class LibvirtDomain implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment reason = arena.allocate(JAVA_INT);
       return state(reason) == LibvirtState.SHUTOFF && reason.get(JAVA_INT, 0) == SHUTOFF_SAVED;
+    }
+  }
+
+  /// `virDomainGetState`: true if it was shut down, destroyed or saved. libvirt forgets this when
+  /// its daemon restarts.
+  public boolean isStoppedOnRequest() throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment reason = arena.allocate(JAVA_INT);
+      return state(reason) == LibvirtState.SHUTOFF
+          && List.of(SHUTOFF_SHUTDOWN, SHUTOFF_DESTROYED, SHUTOFF_SAVED)
+              .contains(reason.get(JAVA_INT, 0));
     }
   }
 

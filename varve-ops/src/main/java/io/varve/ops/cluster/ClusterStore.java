@@ -27,6 +27,11 @@ public interface ClusterStore {
     LEASE
   }
 
+  /// A number that grows whenever any key changes; [#ABSENT] if this process cannot tell.
+  default long revision() {
+    return ABSENT;
+  }
+
   Optional<Entry> get(String key);
 
   /// The entries whose keys begin with `prefix`, in the order of their keys.

@@ -9,6 +9,7 @@ import io.varve.ops.data.DataHandlers;
 import io.varve.ops.disk.DiskHandlers;
 import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.files.FileHandlers;
 import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.job.JobHandlers;
@@ -78,7 +79,10 @@ enum Feature {
       case EXPORT -> ExportHandlers.register(handlers);
       case AUDIT -> AuditHandlers.register(handlers);
       case METRICS -> MetricsCollector.register(handlers);
-      case CLUSTER -> ClusterResults.register(handlers);
+      case CLUSTER -> {
+        ClusterResults.register(handlers);
+        ClusterVms.register(handlers);
+      }
       case TOKEN -> TokenHandlers.register(handlers);
       case SNAPSHOT -> SnapshotHandlers.register(handlers);
     }

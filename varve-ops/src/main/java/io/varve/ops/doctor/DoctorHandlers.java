@@ -17,6 +17,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.pool.LowSpaceCheck;
 import io.varve.ops.sharing.CephChecks;
 import io.varve.ops.sharing.OwnerHosts;
@@ -53,8 +54,11 @@ public final class DoctorHandlers {
         findings.add(
             withProblems(
                 result(varve.upkeep().doctor(name, new DoctorSpec(request.fix(), request.deep()))),
-                Stream.concat(
-                        owners.problems(name).stream(), CephChecks.problems(context, name).stream())
+                Stream.of(
+                        owners.problems(name),
+                        ClusterHealth.problems(context, name),
+                        CephChecks.problems(context, name))
+                    .flatMap(List::stream)
                     .toList()));
       } catch (StoreException e) {
         if (names.size() == 1 || e.code() != ProblemCode.POOL_GONE) {
@@ -65,6 +69,7 @@ public final class DoctorHandlers {
         findings.add(new PoolFindings(name, 0, 0, 1, List.of(missing)));
       }
     }
+    ClusterHealth.warnOfCapacity(context);
     return new Examination(
         findings,
         LibvirtWarnings.nearLimit(varve, names::contains),

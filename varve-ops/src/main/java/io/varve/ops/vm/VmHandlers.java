@@ -38,6 +38,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -190,6 +191,7 @@ public final class VmHandlers {
   private static Vm start(VmRequest request, OperationContext context) {
     EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
     Hypervisors.of(context.varve()).start(request.vm());
+    ClusterVms.recordPower(context, request.vm(), true);
     return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
   }
 
@@ -202,6 +204,7 @@ public final class VmHandlers {
     } else {
       hypervisors.shutDown(request.vm(), timeout == null ? SHUTDOWN_TIMEOUT : timeout);
     }
+    ClusterVms.recordPower(context, request.vm(), false);
     return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
   }
 

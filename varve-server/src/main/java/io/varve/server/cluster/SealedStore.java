@@ -4,6 +4,7 @@ package io.varve.server.cluster;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.ops.cluster.ClusterStore;
+import io.varve.server.etcd.EtcdGateway;
 import io.varve.server.etcd.EtcdKeys;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +23,11 @@ final class SealedStore implements ClusterStore {
     this.keys = registry.keys();
     this.seal = seal;
     this.lease = lease;
+  }
+
+  @Override
+  public long revision() {
+    return withQuorum(() -> registry.gateway().revision(EtcdGateway.PATIENCE));
   }
 
   @Override

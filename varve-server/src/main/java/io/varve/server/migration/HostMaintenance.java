@@ -2,11 +2,14 @@
 package io.varve.server.migration;
 
 import io.varve.api.ApiException;
+import io.varve.api.host.TakeoverPlan;
 import io.varve.api.migration.BeginMaintenance;
 import io.varve.api.migration.EndMaintenance;
 import io.varve.api.migration.Maintenance;
+import io.varve.api.migration.MaintenancePlan;
 import io.varve.api.migration.MigratedVm;
 import io.varve.api.migration.MigrationOperations;
+import io.varve.api.migration.ShowMaintenancePlan;
 import io.varve.engine.VarveException;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
@@ -17,14 +20,14 @@ import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.VmPlacement;
+import io.varve.ops.failover.VmRecord;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /// Marks a host for maintenance and migrates its VMs, one at a time.
 final class HostMaintenance {
@@ -42,16 +45,27 @@ final class HostMaintenance {
     return new Maintenance(request.host(), false, List.of(), List.of());
   }
 
+  MaintenancePlan plan(ShowMaintenancePlan request) {
+    Cluster cluster = parts.peers().cluster();
+    ClusterView view = cluster.view().requireQuorum();
+    Host host = Peers.host(view.named(request.host()));
+    MaintenanceTargets targets = new MaintenanceTargets(cluster, view, host, request.to());
+    List<TakeoverPlan.Vm> vms = new ArrayList<>();
+    for (VmRecord vm : targets.records()) {
+      if (vm.run().wanted()) {
+        vms.add(VmPlacement.planned(vm.name(), targets.choose(vm)));
+      }
+    }
+    return new MaintenancePlan(host.name(), vms);
+  }
+
   /// Fails if anything still runs on the host, which stays marked.
   Maintenance begin(BeginMaintenance request, OperationContext context) {
     Cluster cluster = parts.peers().cluster();
     ClusterView view = cluster.view().requireQuorum();
     Member member = view.named(request.host());
     Host host = Peers.host(member);
-    String to = request.to();
-    if (to != null) {
-      Targets.require(view, to, host);
-    }
+    MaintenanceTargets targets = new MaintenanceTargets(cluster, view, host, request.to());
     boolean self = parts.peers().isSelf(host);
     if (!self && member.alive() && !member.witness()) {
       return parts.peers().forward(host, MigrationOperations.BEGIN_MAINTENANCE, request, context);
@@ -60,10 +74,10 @@ final class HostMaintenance {
     List<MigratedVm> migrated = new ArrayList<>();
     List<String> stopped = new ArrayList<>();
     Map<String, String> failures = new TreeMap<>();
-    for (String vm : self ? clusterVms() : List.<String>of()) {
+    for (String vm : self ? clusterVms(targets) : List.<String>of()) {
       try {
         if (isRunning(vm)) {
-          migrated.add(driver.migrate(vm, target(to, host), context));
+          migrated.add(driver.migrate(vm, targets.require(vm), context));
         } else {
           stopped.add(vm);
         }
@@ -75,8 +89,14 @@ final class HostMaintenance {
     return new Maintenance(host.name(), true, migrated, stopped);
   }
 
-  private List<String> clusterVms() {
-    return parts.guests().registered().stream().map(Guests.Registration::name).toList();
+  /// In the order of [#plan].
+  private List<String> clusterVms(MaintenanceTargets targets) {
+    List<String> registered =
+        parts.guests().registered().stream().map(Guests.Registration::name).toList();
+    return Stream.concat(targets.records().stream().map(VmRecord::name), registered.stream())
+        .filter(registered::contains)
+        .distinct()
+        .toList();
   }
 
   private boolean isRunning(String vm) {
@@ -88,28 +108,6 @@ final class HostMaintenance {
     }
     GuestPhase phase = parts.guests().phase(guest);
     return phase != GuestPhase.OFF && phase != GuestPhase.DEPARTED;
-  }
-
-  /// The available host with the fewest running VMs, unless one was named.
-  private Host target(@Nullable String named, Host source) {
-    ClusterView view = parts.peers().cluster().view().requireQuorum();
-    if (named != null) {
-      return Targets.require(view, named, source);
-    }
-    List<DiskOwner> owners = parts.owners().list().stream().filter(DiskOwner::isExclusive).toList();
-    return view.hosts().stream()
-        .filter(each -> Targets.objection(each, source) == null)
-        .min(Comparator.comparingLong(each -> countVms(owners, each)))
-        .map(Peers::host)
-        .orElseThrow(() -> Peers.refusal("no-target", "no other host is available", ""));
-  }
-
-  private static long countVms(List<DiskOwner> owners, Member member) {
-    return owners.stream()
-        .filter(owner -> owner.host().id().equals(member.id()))
-        .map(owner -> Objects.requireNonNullElse(owner.vm(), owner.disk().toString()))
-        .distinct()
-        .count();
   }
 
   private void requireEmpty(

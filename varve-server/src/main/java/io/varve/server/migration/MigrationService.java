@@ -98,6 +98,7 @@ public final class MigrationService {
     handlers.add(MigrationOperations.FINISH, this::finish);
     handlers.add(MigrationOperations.ABORT, this::abort);
     handlers.add(MigrationOperations.BEGIN_MAINTENANCE, maintenance::begin);
+    handlers.add(MigrationOperations.PLAN_MAINTENANCE, (request, _) -> maintenance.plan(request));
     handlers.add(MigrationOperations.END_MAINTENANCE, (request, _) -> maintenance.end(request));
   }
 

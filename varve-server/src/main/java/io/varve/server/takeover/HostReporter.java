@@ -2,35 +2,26 @@
 package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
-import io.varve.engine.VarveException;
-import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.cluster.Cluster;
-import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.failover.HostStatus;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
-import io.varve.server.takeover.TakeoverRecords.Stored;
-import io.varve.server.takeover.TakeoverRecords.VmReport;
-import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps the cluster's store up to date with what another host needs to take this one over.
 final class HostReporter {
   private final Varve varve;
-  private final Takeovers engine;
   private final TakeoverRecords records;
   private final UUID self;
   private final Cluster cluster;
@@ -41,7 +32,6 @@ final class HostReporter {
 
   HostReporter(Varve varve, TakeoverRecords records, Cluster cluster) {
     this.varve = varve;
-    this.engine = Takeovers.of(varve);
     this.records = records;
     this.cluster = cluster;
     this.self = cluster.hostId();
@@ -102,39 +92,25 @@ final class HostReporter {
     }
   }
 
-  /// A VM that cannot be described keeps its last report, and does not hold up the others.
-  void reportVms() {
-    Map<String, Stored<VmReport>> stored = new HashMap<>();
-    records.vms(self).forEach(each -> stored.put(each.value().name(), each));
-    VarveException failure = null;
-    for (String name : engine.definedVms()) {
-      Stored<VmReport> old = stored.remove(name);
-      try {
-        if (old == null || old.value().state() == VmState.AT_HOME) {
-          update(name, old);
-        }
-      } catch (VarveException e) {
-        failure = e.code() == ProblemCode.CONFLICT ? failure : e;
-      }
-    }
-    stored.values().stream()
-        .filter(gone -> gone.value().state() == VmState.AT_HOME)
-        .forEach(gone -> records.deleteVm(self, gone));
-    if (failure != null) {
-      throw failure;
-    }
+  /// Reports this host's memory, and the pools in which it can run VMs.
+  void reportStatus() throws IOException {
+    SharedPools shared = SharedPools.of(varve);
+    List<String> pools =
+        shared.list().stream()
+            .map(SharedPools.SharedPool::name)
+            .filter(pool -> shared.unavailable(pool) == null)
+            .toList();
+    List<String> memory = Files.readAllLines(Path.of("/proc/meminfo"));
+    new HostStatus(bytes(memory, "MemTotal:"), bytes(memory, "MemAvailable:"), pools)
+        .report(cluster.store(), self);
   }
 
-  private void update(String name, @Nullable Stored<VmReport> old) {
-    PortableVm vm = engine.describe(name);
-    if (vm != null && (old == null || !vm.equals(old.value().vm()))) {
-      records.replaceVm(
-          self,
-          old == null ? ClusterStore.ABSENT : old.revision(),
-          new VmReport(name, vm, VmState.AT_HOME, false));
-    } else if (vm == null && old != null) {
-      records.deleteVm(self, old);
-    }
+  private static long bytes(List<String> meminfo, String key) throws IOException {
+    return meminfo.stream()
+        .filter(line -> line.startsWith(key))
+        .map(line -> Long.parseLong(line.replaceAll("\\D", "")) << 10)
+        .findFirst()
+        .orElseThrow(() -> new IOException("/proc/meminfo lacks " + key));
   }
 
   /// An orderly stop, as for an upgrade, must not cost the guests their disks.

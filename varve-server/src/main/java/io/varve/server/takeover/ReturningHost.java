@@ -36,7 +36,12 @@ final class ReturningHost {
 
   /// A definition that no other host has stays here.
   private void giveUp(Stored<VmReport> stored) {
-    String name = stored.value().name();
+    UUID id = stored.value().id();
+    String name = id == null ? stored.value().name() : engine.registered().get(id);
+    if (name == null) {
+      records.deleteVm(self, stored);
+      return;
+    }
     if (engine.powerOff(name)) {
       log.warning("stopped VM %s, whose disks were taken over".formatted(name));
     }
@@ -46,7 +51,7 @@ final class ReturningHost {
     }
     if (moved || !engine.definedVms().contains(name)) {
       engine.abandon(name);
-      log.info("removed VM %s from this host, because it was taken over".formatted(name));
+      log.info("removed VM %s from this host, because another host has it now".formatted(name));
     }
     records.deleteVm(self, stored);
   }

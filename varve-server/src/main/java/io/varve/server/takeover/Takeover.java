@@ -11,16 +11,11 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.SharedPools.SharedPool;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.OperationContext;
-import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.Member;
-import io.varve.server.takeover.TakeoverRecords.Stored;
-import io.varve.server.takeover.TakeoverRecords.VmReport;
-import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,13 +24,12 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/// Moves the disks and VMs of a fenced host to this one. Running it again completes an interrupted
-/// or partial run.
+/// Takes the disks of a fenced host. Running it again completes an interrupted or partial run.
 final class Takeover {
   private static final Duration RETRY = Duration.ofMillis(200);
 
   private final OperationContext context;
-  private final TakeoverRecords records;
+  private final VmTakeover vms;
   private final Takeovers engine;
   private final Member host;
   private final long deadline;
@@ -45,9 +39,9 @@ final class Takeover {
   private final Map<String, VarveException> obstacles = new TreeMap<>();
 
   /// @param patience how long to wait for the host's locks
-  Takeover(OperationContext context, TakeoverRecords records, Member host, Duration patience) {
+  Takeover(OperationContext context, VmTakeover vms, Member host, Duration patience) {
     this.context = context;
-    this.records = records;
+    this.vms = vms;
     this.engine = Takeovers.of(context.varve());
     this.host = host;
     this.deadline = System.nanoTime() + patience.toNanos();
@@ -115,7 +109,7 @@ final class Takeover {
       attempt(
           disk.address().toString(),
           () -> {
-            if (engine.seize(disk, () -> markVms(disk))) {
+            if (engine.seize(disk, () -> vms.mark(disk))) {
               seized.add(disk);
             }
           });
@@ -127,86 +121,6 @@ final class Takeover {
       action.run();
     } catch (VarveException e) {
       obstacles.put(what, e);
-    }
-  }
-
-  /// Precedes the seizure, so that no failure of this host lets the old guest run on.
-  private void markVms(DiskOwner disk) {
-    boolean marked = false;
-    while (!marked) {
-      marked = true;
-      String unreported = disk.vm();
-      for (Stored<VmReport> stored : records.vms(host.id())) {
-        VmReport report = stored.value();
-        PortableVm vm = report.vm();
-        boolean named = report.name().equals(disk.vm());
-        unreported = named ? null : unreported;
-        if (named || (vm != null && vm.disks().contains(disk.disk()))) {
-          boolean running = report.wasRunning() || disk.isExclusive();
-          marked &=
-              report.state() == VmState.MOVED
-                  || records.replaceVm(
-                      host.id(),
-                      stored.revision(),
-                      new VmReport(report.name(), vm, VmState.TAKEN, running));
-        }
-      }
-      if (unreported != null) {
-        marked &=
-            records.replaceVm(
-                host.id(),
-                ClusterStore.ABSENT,
-                new VmReport(unreported, null, VmState.TAKEN, disk.isExclusive()));
-      }
-    }
-  }
-
-  /// Defines the VMs whose disks were taken, in this run or an earlier one.
-  List<HostTakenOver.Vm> takeVms(boolean restart) throws IOException {
-    List<HostTakenOver.Vm> vms = new ArrayList<>();
-    for (Stored<VmReport> stored : records.vms(host.id())) {
-      if (stored.value().state() == VmState.TAKEN) {
-        context.progress("moving VM " + stored.value().name(), 0, 0);
-        vms.add(takeVm(stored, restart && stored.value().wasRunning()));
-      }
-    }
-    return vms;
-  }
-
-  /// The definition is stored here before the old host may remove its own.
-  private HostTakenOver.Vm takeVm(Stored<VmReport> stored, boolean start) throws IOException {
-    String name = stored.value().name();
-    PortableVm vm = stored.value().vm();
-    if (vm == null) {
-      return new HostTakenOver.Vm(name, false, false, "it has no persistent libvirt definition");
-    }
-    boolean defined = false;
-    try {
-      engine
-          .define(vm)
-          .forEach(change ->
-              context.warn("VM %s: %s: %s".formatted(name, change.item(), change.detail())));
-      for (String disk : vm.exports()) {
-        export(disk);
-      }
-      engine.register(vm);
-      VmReport moved = new VmReport(name, vm, VmState.MOVED, stored.value().wasRunning());
-      if (!records.replaceVm(host.id(), stored.revision(), moved)) {
-        return new HostTakenOver.Vm(name, true, false, "another host has changed it meanwhile");
-      }
-      defined = true;
-      if (vm.firmware()) {
-        context.warn(
-            ("VM %s gets default UEFI variables, because its own are stored on %s. Its boot entries"
-                    + " and enrolled Secure Boot keys are missing")
-                .formatted(name, host.name()));
-      }
-      if (start) {
-        engine.start(vm);
-      }
-      return new HostTakenOver.Vm(name, true, start, null);
-    } catch (VarveException e) {
-      return new HostTakenOver.Vm(name, defined, false, (e.reason() + ". " + e.cure()).strip());
     }
   }
 

@@ -19,12 +19,10 @@ import io.varve.ops.sharing.CephAdmin;
 import io.varve.server.cluster.StartupLease;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
-import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a host may be taken over, and runs the steps.
@@ -34,10 +32,14 @@ final class TakeoverHandlers {
   private final Cluster cluster;
   private final TakeoverRecords records;
   private final TakeoverLocks locks;
+  private final LegacyCopies copies;
+  private final LocalVms local;
 
-  TakeoverHandlers(Cluster cluster, TakeoverRecords records, TakeoverLocks locks) {
-    this.cluster = cluster;
-    this.records = records;
+  TakeoverHandlers(LegacyCopies copies, LocalVms local, TakeoverLocks locks) {
+    this.cluster = copies.cluster();
+    this.records = copies.records();
+    this.copies = copies;
+    this.local = local;
     this.locks = locks;
   }
 
@@ -116,11 +118,7 @@ final class TakeoverHandlers {
             .map(
                 pool -> new PoolTakeover(pool.name(), Enums.word(pool.mode()), pool.delaySeconds()))
             .toList(),
-        records.vms(host.id()).stream()
-            .filter(stored -> stored.value().state() != VmState.MOVED)
-            .flatMap(stored -> Stream.ofNullable(stored.value().vm()))
-            .map(vm -> new TakeoverPlan.Vm(vm.name(), vm.obstacle()))
-            .toList());
+        new VmTakeover(context, copies, local, host).plan(view));
   }
 
   HostTakenOver takeOver(TakeOverHost request, OperationContext context) throws IOException {
@@ -148,11 +146,13 @@ final class TakeoverHandlers {
           request.pools().isEmpty()
               ? report.pools().stream().map(PoolReport::name).toList()
               : request.pools();
-      Takeover takeover = new Takeover(context, records, host, Duration.ofSeconds(wait));
+      VmTakeover guests = new VmTakeover(context, copies, local, host);
+      guests.adoptCopies();
+      Takeover takeover = new Takeover(context, guests, host, Duration.ofSeconds(wait));
       // A fenced host cannot continue with its disks, even if it has come back.
       Runnable check = fencing.isEmpty() ? requireFailed : () -> {};
       List<HostTakenOver.Disk> disks = takeover.takeDisks(pools, check);
-      List<HostTakenOver.Vm> vms = takeover.takeVms(request.restart());
+      List<HostTakenOver.Vm> vms = guests.move(pools, request.restart());
       takeover.requireAllDisks();
       return new HostTakenOver(host.name(), self.name(), fencing, disks, vms);
     } finally {

@@ -5,6 +5,7 @@ import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterStore.Lifetime;
+import io.varve.ops.failover.VmRecord;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.sharing.CephAdmin.Client;
 import java.util.List;
@@ -67,17 +68,24 @@ final class TakeoverRecords {
       String name, TakeoverPolicy.Mode mode, long delaySeconds, @Nullable String metadataServer) {}
 
   enum VmState {
-    /// Its host keeps the record up to date.
+    /// A copy of its definition for the members of an earlier release; see [LegacyCopies].
     AT_HOME,
     /// Another host has a disk of it, so its host must stop it.
     TAKEN,
-    /// Another host also has its definition, so its host must remove it.
+    /// Another host has defined it, so its host must remove it.
     MOVED
   }
 
-  /// @param vm null if its host has reported no definition
-  /// @param wasRunning when it was taken
-  record VmReport(String name, @Nullable PortableVm vm, VmState state, boolean wasRunning) {}
+  /// Tells a host to give a VM up, unless it is [VmState#AT_HOME].
+  ///
+  /// @param vm and `wasRunning` serve members of an earlier release
+  /// @param id limits it to the VM that has this ID; null for any VM of that name
+  record VmReport(
+      String name, @Nullable PortableVm vm, VmState state, boolean wasRunning, @Nullable UUID id) {
+    static VmReport of(VmRecord vm, VmState state) {
+      return new VmReport(vm.name(), null, state, false, vm.id());
+    }
+  }
 
   record Stored<T>(T value, long revision) {}
 
@@ -132,6 +140,10 @@ final class TakeoverRecords {
   boolean replaceVm(UUID host, long revision, VmReport report) {
     return store.compareAndSet(
         key(host, report.name()), revision, ApiJson.compact(report), Lifetime.PERMANENT);
+  }
+
+  void putVm(UUID host, VmReport report) {
+    store.put(key(host, report.name()), ApiJson.compact(report), Lifetime.PERMANENT);
   }
 
   void deleteVm(UUID host, Stored<VmReport> report) {

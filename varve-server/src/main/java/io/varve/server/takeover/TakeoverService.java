@@ -15,33 +15,45 @@ import io.varve.ops.Handlers;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.failover.VmRecords;
 import io.varve.server.runtime.PeriodicTasks;
 import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// The takeover operations of a server, and its background tasks while it is in a cluster.
 public final class TakeoverService {
   private static final Duration DETECT = Duration.ofMillis(250);
   private static final Duration RETURN = Duration.ofSeconds(1);
+  private static final Duration RECONCILE = Duration.ofMillis(500);
+  private static final Duration STATUS = Duration.ofSeconds(2);
   private static final Duration REPORT = Duration.ofSeconds(5);
 
   private final Varve varve;
   private final Dispatcher dispatcher;
   private final ServerLog log;
+  private final LocalVms local;
   private volatile @Nullable TakeoverHandlers handlers;
   private volatile @Nullable HostReporter currentReporter;
 
-  private TakeoverService(Varve varve, Dispatcher dispatcher, ServerLog log) {
+  private TakeoverService(
+      Varve varve, Dispatcher dispatcher, Map<String, String> environment, ServerLog log) {
+    this.local = new LocalVms(varve, environment, log);
     this.varve = varve;
     this.dispatcher = dispatcher;
     this.log = log;
   }
 
+  /// @param environment the server's environment variables
   public static TakeoverService register(
-      Varve varve, Dispatcher dispatcher, PeriodicTasks tasks, ServerLog log) {
-    TakeoverService service = new TakeoverService(varve, dispatcher, log);
+      Varve varve,
+      Dispatcher dispatcher,
+      Map<String, String> environment,
+      PeriodicTasks tasks,
+      ServerLog log) {
+    TakeoverService service = new TakeoverService(varve, dispatcher, environment, log);
     Handlers table = dispatcher.handlers();
     table.add(
         TakeoverOperations.TAKE_OVER,
@@ -92,8 +104,13 @@ public final class TakeoverService {
     tasks.start("failure-detection", DETECT, _ -> detector.check());
     tasks.start("takeover-arming", DETECT, _ -> reporter.reportOnceLeased());
     tasks.start("host-report", REPORT, _ -> reporter.reportHost());
-    tasks.start("vm-report", REPORT, _ -> reporter.reportVms());
-    handlers = new TakeoverHandlers(cluster, records, locks);
+    tasks.start("host-status", STATUS, _ -> reporter.reportStatus());
+    VmRecords vms = new VmRecords(cluster.store());
+    tasks.start(
+        "vm-reconcile", RECONCILE, new VmReconciler(cluster, local, vms, records, locks)::run);
+    LegacyCopies copies = new LegacyCopies(cluster, local.engine(), records, vms);
+    tasks.start("vm-report", REPORT, _ -> copies.publish());
+    handlers = new TakeoverHandlers(copies, local, locks);
     return () -> {
       handlers = null;
       tasks.stop();

@@ -4,6 +4,7 @@ package io.varve.server.takeover;
 import io.varve.api.host.HostTakenOver;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
 /// The result of a takeover, for the server's log and the command line.
 public final class TakeoverText {
@@ -21,12 +22,14 @@ public final class TakeoverText {
       lines.add(result.host() + " owns no disks");
     }
     for (HostTakenOver.Vm vm : result.vms()) {
+      // The server of an earlier release names no host.
+      String host = Objects.requireNonNullElse(vm.host(), result.by());
       String state = vm.started() ? "started on" : vm.defined() ? "defined on" : "not moved to";
       String rest =
           vm.problem() != null
               ? ": " + vm.problem()
-              : vm.started() ? "" : "; it is off until you start it there with virsh";
-      lines.add("VM %s: %s %s%s".formatted(vm.name(), state, result.by(), rest));
+              : vm.started() ? "" : "; it is off until you run: varve vm start " + vm.name();
+      lines.add("VM %s: %s %s%s".formatted(vm.name(), state, host, rest));
     }
     return lines;
   }

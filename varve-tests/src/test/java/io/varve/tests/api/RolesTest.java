@@ -36,7 +36,7 @@ class RolesTest extends ApiTest {
           importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
           removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile
           unregisterDisk openConsole renameVm
-          takeOverHost showTakeoverPlan
+          takeOverHost showTakeoverPlan showMaintenancePlan setVm
           accessClusterStore createCluster createJoinToken joinCluster leaveCluster markMember
           rebuildCluster removeMember
           beginMaintenance endMaintenance offerMigration findMigratingGuest discardMigratingGuest

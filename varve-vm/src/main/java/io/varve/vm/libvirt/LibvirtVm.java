@@ -331,6 +331,11 @@ final class LibvirtVm implements RunningVm {
     private final StoredDomain stored = new StoredDomain(domain, daemon.uri());
 
     @Override
+    public boolean isStoppedOnRequest() throws VmException {
+      return answer(stored::isStoppedOnRequest);
+    }
+
+    @Override
     public List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
       return answer(() -> stored.previewCopy(copy));
     }

@@ -67,6 +67,15 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
+  public boolean isStoppedOnRequest() throws VmException {
+    try {
+      return domain.calls().isStoppedOnRequest();
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
   public void requireAccess(GivenDisk given) throws VmException {
     try {
       Definition definition = new StoredDefinition(domain).read();

@@ -9,7 +9,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
+import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -22,6 +24,7 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.shared.PortableVm;
+import io.varve.engine.shared.VmPower;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.RunningVm;
@@ -49,6 +52,7 @@ final class PortableVms {
   private final Resolver resolver;
   private final VmConnector connector;
   private final VmDisks vmDisks;
+  private final Definitions definitions;
   private final GuestsImpl migratingGuests;
   private final Context context;
   private final VmRegistry registry;
@@ -59,18 +63,63 @@ final class PortableVms {
       Resolver resolver,
       VmConnector connector,
       VmDisks vmDisks,
+      Definitions definitions,
       GuestsImpl migratingGuests,
       OwnerRows owners) {
     this.resolver = resolver;
     this.connector = connector;
     this.vmDisks = vmDisks;
+    this.definitions = definitions;
     this.migratingGuests = migratingGuests;
     this.context = context;
     this.registry = connector.registry();
     this.owners = owners;
   }
 
+  /// Another VM of that name gives it a suffix in the listing.
+  Optional<UUID> id(PortableVm vm) throws IOException {
+    for (VmRegistry.Entry entry : registry.listed()) {
+      if ((entry.name().equals(vm.name()) || entry.name().startsWith(vm.name() + "-"))
+          && entry.recordedDisks().stream().map(RecordedDisk::id).anyMatch(vm.disks()::contains)) {
+        return registry.catalog().id(entry.name());
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// A removed VM that has a schedule keeps its rows, and a connection without an address.
+  boolean isRemoved(UUID id) throws IOException {
+    return registry.catalog().name(id).isPresent()
+        ? !registry.catalog().connected().containsKey(id)
+        : registry.catalog().listedName(id).isEmpty();
+  }
+
+  List<String> pools(PortableVm vm) {
+    return disks(vm).stream().map(disk -> disk.site().row().name()).distinct().sorted().toList();
+  }
+
+  VmPower power(String name) throws IOException {
+    try (Runner guest = connector.connectGuest(name)) {
+      if (guest.vm().state() != VmState.OFF) {
+        return VmPower.RUNNING;
+      }
+      StoredVm stored = guest.vm().stored();
+      if (stored != null && stored.isStoppedOnRequest()) {
+        return VmPower.STOPPED;
+      }
+      return switch (guest.vm().migration().phase()) {
+        case OFF -> VmPower.LOST;
+        case DEPARTED -> VmPower.MIGRATED;
+        case INCOMING, MIGRATING, RUNNING, PAUSED -> VmPower.RUNNING;
+      };
+    } catch (VmGoneException _) {
+      return VmPower.UNDEFINED;
+    }
+  }
+
   Optional<PortableVm> describe(String name) throws IOException {
+    // The disks of a missing pool would look like local files.
+    registry.catalog().requirePools(name);
     try (Runner runner = connector.connectGuest(name)) {
       StoredVm stored = runner.vm().stored();
       return stored == null ? Optional.empty() : describe(name, runner.vm(), stored.definition());
@@ -222,8 +271,13 @@ final class PortableVms {
 
   /// Claimed first, so that no other host changes a disk before QEMU has locked it.
   void start(PortableVm vm) throws IOException {
+    vmDisks.requireFinished(vm.name());
     owners.claim(disks(vm), vm.name());
-    VmConnector.factory(vm.address()).start();
+    // Another host may have taken a snapshot while this one was down.
+    for (Resolver.Found disk : disks(vm)) {
+      definitions.catchUp(disk, null);
+    }
+    VmConnector.factory(registry.require(vm.name()).guestAddress()).start();
   }
 
   boolean powerOff(String name) throws IOException {

@@ -9,6 +9,7 @@ import io.varve.engine.internal.attach.DiskSeizure;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.host.CephMount;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmRegistry;
@@ -24,12 +25,14 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.shared.VmPower;
 import io.varve.ffi.Fd;
 import io.varve.ffi.PageCache;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -67,13 +70,16 @@ public final class TakeoversImpl implements Takeovers {
       OperationRunner operations,
       VmConnector connector,
       VmDisks vmDisks,
+      Definitions definitions,
       GuestsImpl migratingGuests) {
     this.resolver = resolver;
     this.operations = operations;
     this.connector = connector;
     this.context = context;
     this.owners = new OwnerRows(context, connector.writers().rows());
-    this.vms = new PortableVms(context, resolver, connector, vmDisks, migratingGuests, owners);
+    this.vms =
+        new PortableVms(
+            context, resolver, connector, vmDisks, definitions, migratingGuests, owners);
   }
 
   private interface Action {
@@ -157,6 +163,36 @@ public final class TakeoversImpl implements Takeovers {
         .filter(VmRegistry.Entry::hasDefinition)
         .map(VmRegistry.Entry::name)
         .toList();
+  }
+
+  @Override
+  public @Nullable UUID idOf(String vm) {
+    return Problems.guard(() -> connector.registry().catalog().id(vm)).orElse(null);
+  }
+
+  @Override
+  public @Nullable UUID idOf(PortableVm vm) {
+    return Problems.guard(() -> vms.id(vm)).orElse(null);
+  }
+
+  @Override
+  public Map<UUID, String> registered() {
+    return Problems.guard(connector.registry().catalog()::connected);
+  }
+
+  @Override
+  public boolean isRemoved(UUID vm) {
+    return Problems.guard(() -> vms.isRemoved(vm));
+  }
+
+  @Override
+  public List<String> poolsOf(PortableVm vm) {
+    return Problems.guard(() -> vms.pools(vm));
+  }
+
+  @Override
+  public VmPower power(String vm) {
+    return Problems.guard(() -> vms.power(vm));
   }
 
   @Override

@@ -122,6 +122,17 @@ public final class VmCatalog {
         .findFirst();
   }
 
+  /// The names of the VMs that have an id and an address in this home.
+  public Map<UUID, String> connected() throws IOException {
+    Map<UUID, String> names = new HashMap<>();
+    for (VmConnection vm : connections.all()) {
+      if (vm.id() != null && vm.address() != null) {
+        names.put(vm.id(), vm.name());
+      }
+    }
+    return names;
+  }
+
   /// The name under which a VM is listed here, connected or not; empty if it no longer exists.
   public Optional<String> listedName(UUID id) throws IOException {
     Optional<String> connected = name(id);

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.takeover;
+
+import io.varve.engine.Varve;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.PortableVm;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.TakeoverPolicy;
+import io.varve.engine.shared.Takeovers;
+import io.varve.ops.io.Tool;
+import io.varve.server.runtime.ServerLog;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/// What [VmReconciler] does to this host. Thread-safe.
+///
+/// @param environment the server's environment variables
+record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
+  private static final Duration SYSTEMD_TIMEOUT = Duration.ofSeconds(10);
+
+  Takeovers engine() {
+    return Takeovers.of(varve);
+  }
+
+  /// Defines and registers a VM. It may be repeated.
+  void install(PortableVm recorded) throws IOException {
+    PortableVm vm = recorded.withAddress(addressHere(recorded.address()));
+    engine()
+        .define(vm)
+        .forEach(change ->
+            log.warning("VM %s: %s: %s".formatted(vm.name(), change.item(), change.detail())));
+    for (String disk : vm.exports()) {
+      DiskHost.of(varve).exports().attach(disk);
+    }
+    engine().register(vm);
+  }
+
+  /// As in a migration, `LIBVIRT_DEFAULT_URI` selects the daemon that receives VMs.
+  private String addressHere(String address) {
+    String uri = environment.get("LIBVIRT_DEFAULT_URI");
+    int name = address.indexOf(address.contains("://") ? '#' : ':') + 1;
+    return uri == null ? address : "libvirt:" + uri + "#" + address.substring(name);
+  }
+
+  /// True while systemd shuts the host down. `libvirt-guests` then stops the guests as an
+  /// administrator would, before this server stops.
+  boolean isShuttingDown() throws IOException {
+    Tool systemctl = Tool.find("systemctl", environment.getOrDefault("PATH", "")).orElse(null);
+    return systemctl != null
+        && systemctl.runWithin(SYSTEMD_TIMEOUT, "is-system-running").firstLine().equals("stopping");
+  }
+
+  /// True if this host has all these pools, and can read them now.
+  boolean hasPools(List<String> names) {
+    SharedPools shared = SharedPools.of(varve);
+    return shared.list().stream().map(SharedPools.SharedPool::name).toList().containsAll(names)
+        && names.stream().allMatch(pool -> shared.unavailable(pool) == null);
+  }
+
+  /// True if the pool's setting restarts VMs.
+  boolean restarts(String pool) {
+    return hasPools(List.of(pool)) && engine().policy(pool).mode() == TakeoverPolicy.Mode.RESTART;
+  }
+
+  /// The current owners of a VM's disks.
+  List<DiskOwner> owners(PortableVm vm) {
+    return Owners.of(varve).list().stream()
+        .filter(each -> vm.disks().contains(each.disk()))
+        .toList();
+  }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.takeover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.varve.api.cluster.ClusterOperations;
+import io.varve.api.cluster.RestartSetting;
+import io.varve.api.cluster.SetVm;
+import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.doctor.ExaminePool;
+import io.varve.api.doctor.Finding;
+import io.varve.api.host.HostTakenOver;
+import io.varve.api.host.TakeOverHost;
+import io.varve.api.host.TakeoverOperations;
+import io.varve.api.vm.StopVm;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.TakeoverPolicy;
+import io.varve.engine.shared.Takeovers;
+import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.failover.VmRecord;
+import io.varve.server.cluster.ClusterBed;
+import io.varve.server.takeover.TakeoverRecords.VmReport;
+import io.varve.server.takeover.TakeoverRecords.VmState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+
+/// The life of two VMs on three hosts with real etcd and libvirt daemons. Each test continues from
+/// the state that the previous one has left.
+@Tag("cluster")
+@Tag("libvirt")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class VmRecordsIT {
+  private VmBed bed;
+
+  @BeforeAll
+  void start(@TempDir Path folder) throws IOException {
+    bed = new VmBed(folder);
+    bed.start();
+    bed.add(1, "web");
+    bed.add(1, "db");
+  }
+
+  @AfterAll
+  void stop() throws IOException {
+    if (bed != null) {
+      bed.close();
+    }
+  }
+
+  private List<String> findings() {
+    return bed
+        .host(3)
+        .call(DoctorOperations.EXAMINE_POOL, new ExaminePool("p", false, false))
+        .pools()
+        .getFirst()
+        .ailments()
+        .stream()
+        .map(Finding::problem)
+        .toList();
+  }
+
+  private VmRecord awaitRunning(String vm) {
+    return bed.await(vm, "runs", each -> each.isRunning(bed.host(3).cluster().view()));
+  }
+
+  private HostTakenOver takeOver(int host, int by) {
+    return bed.host(by)
+        .call(TakeoverOperations.TAKE_OVER, new TakeOverHost("h" + host, true, List.of(), 10));
+  }
+
+  @Test
+  @Order(1)
+  void aCrashIsReportedOrRepairedAndARequestedStopIsNot() throws IOException {
+    bed.host(3).command(ClusterOperations.SET_VM, new SetVm("db", RestartSetting.ON, 10));
+    bed.await("web", "is recorded", _ -> true);
+    for (String vm : List.of("web", "db")) {
+      bed.host(3).command(VmOperations.START, new VmRequest(vm));
+      bed.crash(1, vm);
+    }
+
+    bed.await("web", "is reported", vm -> vm.run().problem() != null);
+    ClusterBed.await("db is restarted", () -> bed.domains(1).equals(List.of("db")));
+    assertThat(findings()).singleElement().asString().contains("VM 'web' should run");
+
+    bed.host(2).command(VmOperations.STOP, new StopVm("web", false, null));
+    assertThat(findings()).isEmpty();
+    awaitRunning("db");
+    bed.libvirt(1).virsh("destroy", "db").ok();
+    bed.await("db", "is off as wanted", vm -> !vm.run().wanted());
+  }
+
+  @Test
+  @Order(2)
+  void theVmsThatAHostsShutdownHasStoppedComeBackInOrder() throws IOException {
+    Takeovers.of(bed.host(1).varve())
+        .setPolicy("p", new TakeoverPolicy(TakeoverPolicy.Mode.RESTART, Duration.ofHours(1)));
+    bed.setSystemState("stopping");
+    for (String vm : List.of("web", "db")) {
+      bed.host(1).call(VmOperations.START, new VmRequest(vm));
+      bed.libvirt(1).virsh("destroy", vm).ok();
+    }
+    for (String vm : List.of("web", "db")) {
+      assertThat(bed.await(vm, "is seen off", each -> each.run().boot() == null).run().wanted())
+          .isTrue();
+    }
+    bed.host(1).call(ClusterOperations.SET_VM, new SetVm("web", null, 5));
+
+    bed.setSystemState("running");
+
+    awaitRunning("web");
+    awaitRunning("db");
+    assertThat(domainId("web")).isLessThan(domainId("db"));
+  }
+
+  private int domainId(String vm) throws IOException {
+    return Integer.parseInt(bed.libvirt(1).virsh("domid", vm).ok().out().strip());
+  }
+
+  /// `db` is known only by the copy of an earlier release, and a domain of its name keeps the
+  /// acting host from defining it. That host then fails too.
+  @Test
+  @Order(3)
+  void aSecondFailureDuringATakeoverLosesNoDefinition() throws IOException {
+    bed.stop(1);
+    bed.crash(1, "web");
+    bed.crash(1, "db");
+    VmRecord db = bed.record("db").orElseThrow();
+    bed.records().delete(bed.records().get(db.id()).orElseThrow());
+    new TakeoverRecords(bed.host(3).cluster().store())
+        .putVm(db.host(), new VmReport("db", db.vm(), VmState.AT_HOME, false, null));
+    Owners.of(bed.host(3).varve())
+        .list()
+        .forEach(owner -> assertThat(owner.isExclusive()).isTrue());
+    bed.libvirt(2).define("db");
+
+    assertThat(takeOver(1, 2).vms())
+        .extracting(HostTakenOver.Vm::name, HostTakenOver.Vm::started, HostTakenOver.Vm::host)
+        .containsExactly(tuple("db", false, "h2"), tuple("web", true, "h2"));
+    bed.host(2).stop();
+    bed.crash(2, "web");
+    bed.host(1).start();
+    bed.host(3).awaitSeeing(bed.host(2), false);
+    assertThat(takeOver(2, 3).vms()).hasSize(2).allMatch(HostTakenOver.Vm::started);
+
+    assertThat(bed.domains(3)).containsExactlyInAnyOrder("web", "db");
+    bed.host(2).start();
+    ClusterBed.await("h1 removes its copies", () -> bed.domains(1, "--all").isEmpty());
+    TakeoverRecords marks = new TakeoverRecords(bed.host(3).cluster().store());
+    ClusterBed.await(
+        "h2 removes its copy", () -> marks.vms(bed.host(2).cluster().hostId()).isEmpty());
+    assertThat(bed.domains(2, "--all")).as("the other domain of that name").containsExactly("db");
+  }
+
+  @Test
+  @Order(4)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
+    ClusterStore store = bed.host(3).cluster().store();
+    TakeoverRecords copies = new TakeoverRecords(store);
+    UUID h3 = bed.host(3).cluster().hostId();
+    UUID h1 = bed.host(1).cluster().hostId();
+    bed.stop(1);
+    store.delete("status/" + h1);
+
+    ClusterBed.await("the copies exist", () -> copies.vms(h3).size() == 2);
+    assertThat(copies.vms(h3).getFirst().value().vm())
+        .isEqualTo(bed.record("db").orElseThrow().vm());
+
+    bed.host(1).start();
+    ClusterBed.await("the copies are deleted", () -> copies.vms(h3).isEmpty());
+  }
+
+  @Test
+  @Order(5)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void aVmThatCannotStartMovesToAnotherHost() throws IOException {
+    Path hook = bed.libvirt(3).hooks().resolve("qemu.d/refuse");
+    Files.createDirectories(hook.getParent());
+    Files.writeString(hook, "#!/bin/sh\n[ \"$1 $2\" != 'web prepare' ]\n");
+    Files.setPosixFilePermissions(hook, PosixFilePermissions.fromString("rwxr-xr-x"));
+    bed.libvirt(3).restart();
+    bed.crash(3, "web");
+
+    bed.await("web", "is reported", vm -> vm.run().problem() != null);
+    assertThat(findings()).anyMatch(each -> each.contains("h3 cannot start it"));
+    assertThat(awaitRunning("web").host()).isNotEqualTo(bed.host(3).cluster().hostId());
+    ClusterBed.await("h3 removes its copy", () -> !bed.domains(3, "--all").contains("web"));
+    Files.delete(hook);
+  }
+
+  @Test
+  @Order(9)
+  void aRecordEndsWithTheRegistrationOfItsVm() {
+    bed.host(3).call(VmOperations.REMOVE, new VmRequest("db"));
+
+    ClusterBed.await("the record is deleted", () -> bed.record("db").isEmpty());
+  }
+}
