@@ -9,7 +9,7 @@ import { Loaded, Note } from "../ui/states";
 import { Members } from "./Members";
 import { Migrations } from "./Migrations";
 import { Owners } from "./Owners";
-import { clusterQuery } from "./queries";
+import { clusterQuery, clusterVmsQuery } from "./queries";
 
 function NoCluster() {
   return (
@@ -23,6 +23,17 @@ function NoCluster() {
       </Stack>
     </Card>
   );
+}
+
+function FailedVms() {
+  const vms = useQuery(clusterVmsQuery).data ?? [];
+  return vms
+    .filter((vm) => vm.problem)
+    .map((vm) => (
+      <Note key={vm.id} tone="bad" role="alert" title={`VM ${vm.name} needs attention`}>
+        {vm.problem}
+      </Note>
+    ));
 }
 
 export function ClusterPage() {
@@ -45,6 +56,7 @@ export function ClusterPage() {
                   {cluster.problem.cure}
                 </Note>
               )}
+              {cluster.quorum && <FailedVms />}
               <Members cluster={cluster} />
               <Migrations />
               <Owners />

@@ -39,6 +39,7 @@ function HostAction({ member: { name, alive, maintenance } }: { member: Member }
 }
 
 function MemberRow({ member, quorum }: { member: Member; quorum: boolean }) {
+  const etcdProblem = member.alive && member.etcdProblem;
   const facts = [
     member.address,
     member.role,
@@ -55,8 +56,12 @@ function MemberRow({ member, quorum }: { member: Member; quorum: boolean }) {
         ) : (
           <Tag>unknown</Tag>
         )}{" "}
-        {member.maintenance && <Tag tone="warn">maintenance</Tag>}
+        {member.maintenance && <Tag tone="warn">maintenance</Tag>}{" "}
+        {etcdProblem && <Tag tone="bad">etcd failing</Tag>}{" "}
+        {member.storageProblem && <Tag tone="bad">no storage</Tag>}
         <div className="muted small">{facts.filter(Boolean).join(" · ")}</div>
+        {etcdProblem && <div className="small">{etcdProblem}</div>}
+        {member.storageProblem && <div className="small">{member.storageProblem}</div>}
       </div>
       {quorum && member.role === "host" && <HostAction member={member} />}
     </li>

@@ -11,6 +11,12 @@ export const clusterQuery = queryOptions({
   queryFn: () => result(api.GET("/cluster")),
 });
 
+export const clusterVmsQuery = queryOptions({
+  queryKey: ["cluster", "vms"],
+  refetchInterval: REFRESH_MILLIS,
+  queryFn: () => result(api.GET("/cluster/vms")),
+});
+
 export const ownersQuery = queryOptions({
   queryKey: ["owners"],
   refetchInterval: REFRESH_MILLIS,

@@ -122,6 +122,33 @@ groups:
           summary: Cluster member {{ $labels.host }} is down
           description: "Run: varve cluster status"
 
+      - alert: VarveClusterVoterFailing
+        expr: varve_cluster_voter_healthy == 0 and varve_cluster_member_up == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The etcd of {{ $labels.host }} is failing
+          description: "Run: varve cluster status"
+
+      - alert: VarveClusterHostWithoutStorage
+        expr: varve_cluster_member_storage_up == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.host }} cannot use a shared pool"
+          description: "Run: varve cluster status"
+
+      - alert: VarveClusterVmDown
+        expr: varve_cluster_vm_failed == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: VM {{ $labels.vm }} is not running as it should
+          description: "Run: varve cluster status"
+
       - alert: VarveMetricsIncomplete
         expr: varve_collector_failed == 1
         for: 30m

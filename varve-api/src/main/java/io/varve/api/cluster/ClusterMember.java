@@ -17,4 +17,8 @@ public record ClusterMember(
     @Doc("Null unless it is alive.") @Nullable UUID bootId,
     boolean maintenance,
     @Doc("It votes in the etcd that Varve runs.") boolean voter,
-    @Doc("It is the host that answers.") boolean self) {}
+    @Doc("It is the host that answers.") boolean self,
+    @Doc("Why its etcd is not healthy, or its alarms; null if it is, or does not vote.")
+        @Nullable String etcdProblem,
+    @Doc("Why it cannot use a shared pool, as after an eviction; null if it can, or is down.")
+        @Nullable String storageProblem) {}

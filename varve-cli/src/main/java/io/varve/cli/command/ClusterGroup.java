@@ -96,10 +96,22 @@ final class ClusterGroup {
       long up = status.members().stream().filter(ClusterMember::alive).count();
       session.also(
           List.of("", "quorum: yes; %d of %d members up".formatted(up, status.members().size())));
+      status.members().forEach(member -> session.also(problems(member)));
       if (status.members().size() == 2) {
         session.also(List.of("storage snapshots and takeovers need a third host or a witness"));
       }
     }
+  }
+
+  private static List<String> problems(ClusterMember member) {
+    List<String> lines = new ArrayList<>();
+    if (member.alive() && member.etcdProblem() != null) {
+      lines.add("%s: its etcd is failing: %s".formatted(member.name(), member.etcdProblem()));
+    }
+    if (member.storageProblem() != null) {
+      lines.add("%s: cannot use %s".formatted(member.name(), member.storageProblem()));
+    }
+    return lines;
   }
 
   @Command(

@@ -4,6 +4,7 @@ package io.varve.ops.cluster;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -15,15 +16,25 @@ import org.jspecify.annotations.Nullable;
 /// @param noQuorum why this host is not part of a live majority, with the code `no-quorum`; null if
 ///   it is
 /// @param voters the members that vote in the etcd that Varve runs
-public record ClusterView(List<Member> members, @Nullable Problem noQuorum, Set<UUID> voters) {
+/// @param etcdProblems why the etcd of a voter is not healthy, as this host has measured it
+public record ClusterView(
+    List<Member> members,
+    @Nullable Problem noQuorum,
+    Set<UUID> voters,
+    Map<UUID, String> etcdProblems) {
   public ClusterView {
     members = List.copyOf(members);
     voters = Set.copyOf(voters);
+    etcdProblems = Map.copyOf(etcdProblems);
   }
 
   /// Without voters, as with an existing etcd.
   public ClusterView(List<Member> members, @Nullable Problem noQuorum) {
-    this(members, noQuorum, Set.of());
+    this(members, noQuorum, Set.of(), Map.of());
+  }
+
+  public ClusterView withEtcdProblems(Map<UUID, String> problems) {
+    return new ClusterView(members, noQuorum, voters, problems);
   }
 
   public boolean hasQuorum() {

@@ -11,6 +11,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Authorization;
@@ -87,6 +88,11 @@ public final class Dispatcher {
         return dispatch(operation, request, caller, UUID.randomUUID().toString(), observer);
       }
     };
+  }
+
+  /// A context for background work that is not a request.
+  public OperationContext context(Caller caller, Observer observer) {
+    return new RequestContext(environment, audit, caller, observer);
   }
 
   /// Refuses now what [#dispatch] would refuse, before a request is accepted for later.

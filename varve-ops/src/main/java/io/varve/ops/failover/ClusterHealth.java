@@ -2,36 +2,99 @@
 package io.varve.ops.failover;
 
 import io.varve.api.Problem;
+import io.varve.api.cluster.ClusterVm;
+import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/// Finds the VMs that do not run as they should, and the hosts whose loss the others could not
-/// absorb.
+/// Finds what is wrong in a cluster that has a quorum: failing voters, hosts without storage, VMs
+/// that do not run as they should, and hosts whose loss the others could not absorb.
 public final class ClusterHealth {
   private ClusterHealth() {}
 
-  /// For `doctor`. Empty on a single host, and without a quorum, which is reported elsewhere.
+  /// For `doctor`. Empty unless the pool is shared. A lost quorum and members that are down are
+  /// reported with the pool's owners.
   public static List<Problem> problems(OperationContext context, String pool) {
     Cluster cluster = context.cluster().orElse(null);
-    if (cluster == null || !cluster.recentView().hasQuorum()) {
+    if (cluster == null
+        || !cluster.recentView().hasQuorum()
+        || SharedPools.of(context.varve()).list().stream()
+            .noneMatch(each -> each.name().equals(pool))) {
       return List.of();
     }
-    return ClusterVms.list(context).stream()
-        .filter(vm -> vm.problem() != null && vm.pools().contains(pool))
-        .map(vm ->
+    List<Problem> problems = ofMembers(cluster.recentView(), HostStatus.all(cluster.store()), pool);
+    for (ClusterVm vm : ClusterVms.list(context)) {
+      if (vm.problem() != null && vm.pools().contains(pool)) {
+        String state = vm.shouldRun() ? "should run" : "is off";
+        problems.add(
             Problem.of(
                 503,
                 "vm-down",
-                "VM '%s' %s: %s"
-                    .formatted(vm.name(), vm.shouldRun() ? "should run" : "is off", vm.problem()),
-                cure(vm.name())))
-        .toList();
+                "VM '%s' %s: %s".formatted(vm.name(), state, vm.problem()),
+                cure(vm.name())));
+      }
+    }
+    return problems;
+  }
+
+  static List<Problem> ofMembers(ClusterView view, Map<UUID, HostStatus> statuses, String pool) {
+    List<Problem> problems = new ArrayList<>();
+    for (Member member : view.members().stream().filter(Member::alive).toList()) {
+      String etcd = view.etcdProblems().get(member.id());
+      if (etcd != null) {
+        problems.add(
+            Problem.of(
+                503,
+                "voter-failing",
+                "the etcd of voter '%s' is failing: %s".formatted(member.name(), etcd),
+                "Another failure may cost the quorum. If Varve does not rebuild it within a few"
+                    + " minutes, read its log: journalctl -u varve-etcd, or cluster/etcd/etcd.log"
+                    + " in that host's home."));
+      }
+      HostStatus status = statuses.get(member.id());
+      String storage = status == null ? null : status.unavailable().get(pool);
+      if (storage != null) {
+        problems.add(
+            Problem.of(
+                503,
+                "host-without-storage",
+                "host '%s' cannot use the pool: %s".formatted(member.name(), storage),
+                "Run this there: varve doctor " + pool));
+      }
+    }
+    return problems;
+  }
+
+  /// Why live hosts cannot use the pools that the caller sees. Empty without a quorum.
+  public static Map<UUID, String> storageProblems(OperationContext context, ClusterView view) {
+    Cluster cluster = context.cluster().orElse(null);
+    Map<UUID, String> problems = new HashMap<>();
+    if (cluster != null && isHostWithQuorum(cluster, view)) {
+      HostStatus.all(cluster.store())
+          .forEach((host, status) ->
+              status
+                  .unavailable()
+                  .forEach((pool, reason) -> {
+                    if (context.caller().sees(pool)
+                        && view.find(host).filter(Member::alive).isPresent()) {
+                      problems.merge(host, "pool " + pool + ": " + reason, (a, b) -> a + "; " + b);
+                    }
+                  }));
+    }
+    return problems;
+  }
+
+  /// A witness cannot read the store.
+  public static boolean isHostWithQuorum(Cluster cluster, ClusterView view) {
+    return view.hasQuorum()
+        && view.find(cluster.hostId()).filter(self -> !self.witness()).isPresent();
   }
 
   public static String cure(String vm) {
@@ -42,7 +105,7 @@ public final class ClusterHealth {
   /// Warns of each host whose running VMs would not fit on the others.
   public static void warnOfCapacity(OperationContext context) {
     Cluster cluster = context.cluster().orElse(null);
-    if (cluster != null && cluster.recentView().hasQuorum()) {
+    if (cluster != null && isHostWithQuorum(cluster, cluster.recentView())) {
       shortages(
               cluster.recentView(),
               HostStatus.all(cluster.store()),

@@ -35,7 +35,7 @@ public final class ClusterVms {
     handlers.add(ClusterOperations.SET_VM, ClusterVms::set);
   }
 
-  /// The VMs whose pools the caller may see; empty on a single host.
+  /// The VMs whose pools the caller may see; empty on a single host and on a witness.
   ///
   /// @throws ApiException `no-quorum`
   public static List<ClusterVm> list(OperationContext context) {
@@ -44,6 +44,9 @@ public final class ClusterVms {
       return List.of();
     }
     ClusterView view = cluster.view().requireQuorum();
+    if (!ClusterHealth.isHostWithQuorum(cluster, view)) {
+      return List.of();
+    }
     return new VmRecords(cluster.store())
         .all().stream()
             .filter(vm -> vm.pools().stream().allMatch(context.caller()::sees))

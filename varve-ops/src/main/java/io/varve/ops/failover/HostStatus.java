@@ -8,13 +8,15 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// What a host reports about its capacity. A host of an earlier release reports none, and does not
-/// read [VmRecord]s.
+/// What a host reports about its memory and storage. A host of an earlier release reports none, and
+/// does not read [VmRecord]s.
 ///
 /// @param memoryBytes its physical memory
 /// @param availableBytes what its kernel could give to new processes
 /// @param pools the names of the shared pools that it can use
-public record HostStatus(long memoryBytes, long availableBytes, List<String> pools) {
+/// @param unavailable why it cannot use the others, by name
+public record HostStatus(
+    long memoryBytes, long availableBytes, List<String> pools, Map<String, String> unavailable) {
   private static final String PREFIX = "status/";
 
   /// The last report of each host, by its ID.
@@ -36,7 +38,7 @@ public record HostStatus(long memoryBytes, long availableBytes, List<String> poo
             .orElse(null);
     if (old == null
         || Math.abs(old.availableBytes - availableBytes) > memoryBytes / 32
-        || !old.equals(new HostStatus(memoryBytes, old.availableBytes, pools))) {
+        || !old.equals(new HostStatus(memoryBytes, old.availableBytes, pools, unavailable))) {
       store.put(PREFIX + host, ApiJson.compact(this), ClusterStore.Lifetime.PERMANENT);
     }
   }

@@ -38,6 +38,9 @@ enum Metric {
   CLUSTER_MEMBER_UP("1 if the member's server is alive. Absent without a quorum."),
   CLUSTER_MEMBER_VOTER("1 if the member votes in the etcd that Varve runs."),
   CLUSTER_MEMBER_MAINTENANCE("1 if the member is in maintenance."),
+  CLUSTER_VOTER_HEALTHY("1 if the voter's etcd serves reads and has no alarm."),
+  CLUSTER_MEMBER_STORAGE_UP("1 if the host can use all its shared pools. Absent while it is down."),
+  CLUSTER_VM_FAILED("1 if the VM is not running although it should, or could not be moved."),
   COLLECTOR_FAILED("1 if some of this collector's series are missing because of an error.");
 
   private final String help;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.metrics;
 
+import io.varve.api.ApiException;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.recovery.VerificationSchedule;
@@ -31,6 +32,8 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.ClusterHealth;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.system.LapsedPromises;
@@ -46,6 +49,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Measures the pools that a request sees. A part that fails does not hide the others.
@@ -211,7 +215,33 @@ public final class MetricsCollector {
       }
       add(Metric.CLUSTER_MEMBER_VOTER, labels, view.voters().contains(member.id()));
       add(Metric.CLUSTER_MEMBER_MAINTENANCE, labels, member.maintenance());
+      if (view.voters().contains(member.id())) {
+        add(Metric.CLUSTER_VOTER_HEALTHY, labels, !view.etcdProblems().containsKey(member.id()));
+      }
     }
+    failed.put("cluster", false);
+    try {
+      if (view.hasQuorum()) {
+        clusterRecords(view);
+      }
+    } catch (ApiException e) {
+      fail("cluster", e.problem().detail());
+    }
+  }
+
+  private void clusterRecords(ClusterView view) {
+    Map<UUID, String> problems = ClusterHealth.storageProblems(context, view);
+    for (Member host : view.hosts()) {
+      if (host.alive()) {
+        Map<String, String> labels = Map.of("host", host.name(), "role", "host");
+        add(Metric.CLUSTER_MEMBER_STORAGE_UP, labels, !problems.containsKey(host.id()));
+      }
+    }
+    // Two hosts may have VMs of the same name.
+    Map<String, Boolean> vms = new TreeMap<>();
+    ClusterVms.list(context)
+        .forEach(vm -> vms.merge(vm.name(), vm.problem() != null, Boolean::logicalOr));
+    vms.forEach((name, down) -> add(Metric.CLUSTER_VM_FAILED, Map.of("vm", name), down));
   }
 
   private void schedules() {

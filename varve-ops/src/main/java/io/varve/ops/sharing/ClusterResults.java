@@ -12,7 +12,10 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.ClusterHealth;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -30,16 +33,22 @@ public final class ClusterResults {
     List<OwnedDisk> owners = request.owners() ? SharingHandlers.owners(context) : null;
     return context
         .cluster()
-        .map(cluster -> status(cluster, cluster.view(), owners))
+        .map(cluster -> {
+          ClusterView view = cluster.view();
+          return status(cluster, view, ClusterHealth.storageProblems(context, view), owners);
+        })
         .orElse(new ClusterStatus(null, false, null, List.of(), owners));
   }
 
   public static ClusterStatus status(Cluster cluster, ClusterView view) {
-    return status(cluster, view, null);
+    return status(cluster, view, Map.of(), null);
   }
 
   private static ClusterStatus status(
-      Cluster cluster, ClusterView view, @Nullable List<OwnedDisk> owners) {
+      Cluster cluster,
+      ClusterView view,
+      Map<UUID, String> storageProblems,
+      @Nullable List<OwnedDisk> owners) {
     List<ClusterMember> members =
         view.members().stream()
             .map(each ->
@@ -54,7 +63,9 @@ public final class ClusterResults {
                     each.bootId(),
                     each.maintenance(),
                     view.voters().contains(each.id()),
-                    each.id().equals(cluster.hostId())))
+                    each.id().equals(cluster.hostId()),
+                    view.etcdProblems().get(each.id()),
+                    storageProblems.get(each.id())))
             .toList();
     return new ClusterStatus(cluster.id(), view.hasQuorum(), view.noQuorum(), members, owners);
   }
@@ -79,6 +90,12 @@ public final class ClusterResults {
             .filter(ClusterMember::voter)
             .map(ClusterMember::id)
             .collect(Collectors.toSet());
-    return new ClusterView(members, status.problem(), voters);
+    Map<UUID, String> etcdProblems = new HashMap<>();
+    for (ClusterMember member : status.members()) {
+      if (member.etcdProblem() != null) {
+        etcdProblems.put(member.id(), member.etcdProblem());
+      }
+    }
+    return new ClusterView(members, status.problem(), voters, etcdProblems);
   }
 }

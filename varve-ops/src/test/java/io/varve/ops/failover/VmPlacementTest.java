@@ -3,6 +3,7 @@ package io.varve.ops.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.Problem;
 import io.varve.engine.shared.PortableVm;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
@@ -29,7 +30,7 @@ class VmPlacementTest {
   }
 
   private static HostStatus status(int gib, int available, String pool) {
-    return new HostStatus(gib * GIB, available * GIB, List.of(pool));
+    return new HostStatus(gib * GIB, available * GIB, List.of(pool), Map.of());
   }
 
   private static HostStatus idle(int gib) {
@@ -89,6 +90,19 @@ class VmPlacementTest {
     statuses.put(h3.id(), status(10, 10, "other"));
     statuses.remove(h2.id());
     assertThat(place(view, null, vm)).containsExactly("a nowhere");
+  }
+
+  @Test
+  void aFailingVoterAndAHostWithoutThePoolAreNamed() {
+    statuses.put(h2.id(), new HostStatus(GIB, GIB, List.of(), Map.of("main", "evicted")));
+    ClusterView failing = view.withEtcdProblems(Map.of(h3.id(), "alarm:NOSPACE"));
+
+    assertThat(ClusterHealth.ofMembers(failing, statuses, "main"))
+        .extracting(Problem::detail)
+        .containsExactly(
+            "host 'h2' cannot use the pool: evicted",
+            "the etcd of voter 'h3' is failing: alarm:NOSPACE");
+    assertThat(ClusterHealth.ofMembers(view, statuses, "other")).isEmpty();
   }
 
   @Test

@@ -36,6 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// A server's part in its cluster: its lease, its etcd and its listeners.
 final class ClusterNode implements Cluster, Closeable {
   private static final Duration TICK = Duration.ofSeconds(1);
+  private static final Duration MEASURE = Duration.ofSeconds(2);
   private static final Duration QUICK_TICK = Duration.ofMillis(150);
 
   private static final Duration AFTER_FAILURE = Duration.ofMillis(300);
@@ -46,6 +47,7 @@ final class ClusterNode implements Cluster, Closeable {
   private final ServerTrust trust;
   private final MemberRegistry registry;
   private final Heartbeat heartbeat;
+  private final VoterHealth health;
   private final VoterControl voters;
   private final Map<String, PeerService> services = new ConcurrentHashMap<>();
   private final Set<TlsStream> dialed = ConcurrentHashMap.newKeySet();
@@ -69,7 +71,8 @@ final class ClusterNode implements Cluster, Closeable {
     this.trust = node.config().credentials().trust();
     this.registry = new MemberRegistry(node);
     this.heartbeat = new Heartbeat(node, registry.keys());
-    this.voters = new VoterControl(node, registry);
+    this.health = new VoterHealth(node.config());
+    this.voters = new VoterControl(node, registry, health);
   }
 
   /// Tells the other hosts that this server is starting, until it has its lease. Returns at once.
@@ -88,6 +91,8 @@ final class ClusterNode implements Cluster, Closeable {
   void start() {
     tasks.start("cluster-lease", AFTER_FAILURE, round -> round.repeatAfter(beat()));
     tasks.start("cluster-members", AFTER_FAILURE, round -> round.repeatAfter(maintain()));
+    tasks.start(
+        "voter-health", MEASURE, _ -> health.measure(registry.roster(), recentView().hasQuorum()));
   }
 
   /// A host counts as alive only if the others can send it requests.
@@ -211,12 +216,12 @@ final class ClusterNode implements Cluster, Closeable {
 
   @Override
   public ClusterView view() {
-    return registry.view();
+    return registry.view().withEtcdProblems(health.problems());
   }
 
   @Override
   public ClusterView recentView() {
-    return registry.recentView();
+    return registry.recentView().withEtcdProblems(health.problems());
   }
 
   @Override
@@ -265,8 +270,11 @@ final class ClusterNode implements Cluster, Closeable {
   public void close() throws IOException {
     tasks.stop();
     registry.gateway().close();
+    health.close();
     tasks.stopAndWait();
-    try (StreamListener _ = streams;
+    // Again, because the last round may have opened another connection.
+    try (health;
+        StreamListener _ = streams;
         HttpListener _ = requests) {
       for (TlsStream stream : dialed) {
         stream.close();

@@ -141,7 +141,7 @@ final class Leaving {
   private static ApiException noMajorityWithout(HostRecord host) {
     return refused(
         "majority-needed",
-        "without '" + host.name() + "' the cluster would have no live majority",
+        "without '" + host.name() + "' the cluster would have no live, healthy majority",
         "Start or remove the members that are down: varve cluster status");
   }
 

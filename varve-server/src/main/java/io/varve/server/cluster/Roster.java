@@ -106,6 +106,6 @@ record Roster(
               presence == null ? null : presence.bootId(),
               maintenance.contains(host.id())));
     }
-    return new ClusterView(members, noQuorum, voters);
+    return new ClusterView(members, noQuorum, voters, Map.of());
   }
 }

@@ -14,10 +14,12 @@ final class VoterControl {
 
   private final NodeContext node;
   private final MemberRegistry registry;
+  private final VoterHealth health;
   private final EtcdMembers etcd;
   private long added = System.nanoTime() - BETWEEN_ADDITIONS.toNanos();
 
-  VoterControl(NodeContext node, MemberRegistry registry) {
+  VoterControl(NodeContext node, MemberRegistry registry, VoterHealth health) {
+    this.health = health;
     this.node = node;
     this.registry = registry;
     this.etcd = new EtcdMembers(registry.gateway());
@@ -30,7 +32,7 @@ final class VoterControl {
     // In this order: a member whose host is missing from the later read has really been removed.
     List<EtcdMember> members = isManaged() ? ClusterProblems.withQuorum(etcd::list) : List.of();
     registry.view().requireQuorum();
-    VoterPlan plan = new VoterPlan(registry.roster(), members);
+    VoterPlan plan = new VoterPlan(registry.roster(), members, health.problems().keySet());
     registry.setVoters(plan.voterIds());
     return plan;
   }
@@ -53,7 +55,14 @@ final class VoterControl {
       node.etcd().retire();
       node.log().line("this host no longer votes");
     }
-    switch (plan.next(self, node.etcd().isIntact())) {
+    boolean rebuild = health.needsRebuild() && plan.mayRebuild(self);
+    if (rebuild) {
+      node.log()
+          .warning(
+              "rebuilding this host's etcd, which keeps failing: " + node.etcd().lastLogLine());
+      health.restart();
+    }
+    switch (plan.next(self, node.etcd().isIntact() && !rebuild)) {
       case VoterPlan.Wait _ -> {
         return plan.isSettled();
       }

@@ -15,7 +15,9 @@ import java.util.stream.Collectors;
 ///
 /// A new voter is first a learner, which cannot cost the quorum. etcd allows one learner at a time,
 /// and that serializes additions.
-record VoterPlan(Roster roster, List<EtcdMember> members) {
+///
+/// @param failing the voters whose etcd is not healthy
+record VoterPlan(Roster roster, List<EtcdMember> members, Set<UUID> failing) {
   private static final Comparator<HostRecord> WITNESSES_FIRST =
       Comparator.comparing((HostRecord each) -> !each.witness()).thenComparing(HostRecord::name);
 
@@ -54,6 +56,12 @@ record VoterPlan(Roster roster, List<EtcdMember> members) {
       return voters().size() < target() ? new Promote(own) : new Remove(own);
     }
     return mayResign(self) ? new Remove(own) : new Wait();
+  }
+
+  /// True if a failing voter can give up its log and start again as a learner. An alarm that all
+  /// members report is therefore left to the administrator.
+  boolean mayRebuild(HostRecord host) {
+    return failing.contains(host.id()) && survivesWithout(host);
   }
 
   /// True if no voter is about to be added.
@@ -98,10 +106,13 @@ record VoterPlan(Roster roster, List<EtcdMember> members) {
     return surplus && survivesWithout(self);
   }
 
-  /// True if the other voters have a live majority among themselves.
+  /// True if the other voters have a healthy majority among themselves.
   boolean survivesWithout(HostRecord host) {
     List<HostRecord> others = voters().stream().filter(each -> !each.equals(host)).toList();
-    return others.stream().filter(roster::isAlive).count() > others.size() / 2;
+    return others.stream()
+            .filter(each -> roster.isAlive(each) && !failing.contains(each.id()))
+            .count()
+        > others.size() / 2;
   }
 
   /// True if the others can continue without this voter, at once or after one has taken its vote.

@@ -61,6 +61,16 @@ public final class EtcdGateway implements Closeable {
     return read("kv/range", PROBE, patience).at("/header/revision").asLong(0);
   }
 
+  /// The errors and alarms that a member reports. Fails unless it also serves a linearizable read.
+  public List<String> errors(Duration patience) throws IOException {
+    revision(patience);
+    return read("maintenance/status", ApiJson.tree(Map.of()), patience)
+        .path("errors")
+        .valueStream()
+        .map(error -> error.asString().strip())
+        .toList();
+  }
+
   /// Sends a request that is harmless to repeat.
   JsonNode read(String path, JsonNode body, Duration patience) throws IOException {
     Answer answer = firstAnswer(path, body, patience);

@@ -3,6 +3,7 @@ package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
@@ -15,7 +16,9 @@ import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -95,13 +98,18 @@ final class HostReporter {
   /// Reports this host's memory, and the pools in which it can run VMs.
   void reportStatus() throws IOException {
     SharedPools shared = SharedPools.of(varve);
-    List<String> pools =
-        shared.list().stream()
-            .map(SharedPools.SharedPool::name)
-            .filter(pool -> shared.unavailable(pool) == null)
-            .toList();
+    List<String> pools = new ArrayList<>();
+    Map<String, String> unavailable = new HashMap<>();
+    for (SharedPools.SharedPool pool : shared.list()) {
+      VarveException why = shared.unavailable(pool.name());
+      if (why == null) {
+        pools.add(pool.name());
+      } else {
+        unavailable.put(pool.name(), why.reason());
+      }
+    }
     List<String> memory = Files.readAllLines(Path.of("/proc/meminfo"));
-    new HostStatus(bytes(memory, "MemTotal:"), bytes(memory, "MemAvailable:"), pools)
+    new HostStatus(bytes(memory, "MemTotal:"), bytes(memory, "MemAvailable:"), pools, unavailable)
         .report(cluster.store(), self);
   }
 

@@ -2,6 +2,7 @@
 package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
 import io.varve.api.Problem;
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.PoolTakeover;
@@ -12,9 +13,11 @@ import io.varve.engine.VarveException;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.sharing.CephAdmin;
 import io.varve.server.cluster.StartupLease;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
@@ -22,7 +25,10 @@ import io.varve.server.takeover.TakeoverRecords.PoolReport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a host may be taken over, and runs the steps.
@@ -34,8 +40,13 @@ final class TakeoverHandlers {
   private final TakeoverLocks locks;
   private final LegacyCopies copies;
   private final LocalVms local;
+  private final ClusterEvents events;
 
-  TakeoverHandlers(LegacyCopies copies, LocalVms local, TakeoverLocks locks) {
+  /// The last failure of an automatic takeover of each host, which is repeated until it succeeds.
+  private final Map<UUID, String> failures = new ConcurrentHashMap<>();
+
+  TakeoverHandlers(LegacyCopies copies, LocalVms local, TakeoverLocks locks, ClusterEvents events) {
+    this.events = events;
     this.cluster = copies.cluster();
     this.records = copies.records();
     this.copies = copies;
@@ -154,7 +165,20 @@ final class TakeoverHandlers {
       List<HostTakenOver.Disk> disks = takeover.takeDisks(pools, check);
       List<HostTakenOver.Vm> vms = guests.move(pools, request.restart());
       takeover.requireAllDisks();
+      failures.remove(host.id());
+      if (!disks.isEmpty() || !vms.isEmpty() || !fencing.isEmpty()) {
+        events.hostFailed(host.name(), pools, "it was taken over by " + self.name());
+      }
       return new HostTakenOver(host.name(), self.name(), fencing, disks, vms);
+    } catch (IOException | RuntimeException e) {
+      Problem problem = Problems.of(e);
+      String message = "%s cannot take it over: %s".formatted(self.name(), problem.detail());
+      if (context.caller().channel() == Channel.SCHEDULE
+          && !problem.code().equals("no-quorum")
+          && !message.equals(failures.put(host.id(), message))) {
+        events.hostFailed(host.name(), request.pools(), message);
+      }
+      throw e;
     } finally {
       locks.unlock(lock);
     }

@@ -12,15 +12,18 @@ import io.varve.api.host.TakeoverOperations;
 import io.varve.engine.Varve;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.failover.VmRecords;
 import io.varve.server.runtime.PeriodicTasks;
 import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
 import java.time.Duration;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// The takeover operations of a server, and its background tasks while it is in a cluster.
@@ -92,6 +95,7 @@ public final class TakeoverService {
 
   private Closeable start(Cluster cluster, PeriodicTasks.Group tasks) {
     TakeoverRecords records = new TakeoverRecords(cluster.store());
+    ClusterEvents events = new ClusterEvents(cluster.store(), context(log::warning).clock());
     TakeoverLocks locks = new TakeoverLocks(cluster);
     HostReporter reporter = new HostReporter(varve, records, cluster);
     currentReporter = reporter;
@@ -105,18 +109,38 @@ public final class TakeoverService {
     tasks.start("takeover-arming", DETECT, _ -> reporter.reportOnceLeased());
     tasks.start("host-report", REPORT, _ -> reporter.reportHost());
     tasks.start("host-status", STATUS, _ -> reporter.reportStatus());
+    tasks.start(
+        "cluster-events",
+        STATUS,
+        round -> events.deliver(cluster.hostId(), context(round::fail)).forEach(round::fail));
     VmRecords vms = new VmRecords(cluster.store());
     tasks.start(
-        "vm-reconcile", RECONCILE, new VmReconciler(cluster, local, vms, records, locks)::run);
+        "vm-reconcile",
+        RECONCILE,
+        new VmReconciler(cluster, local, vms, records, locks, events)::run);
     LegacyCopies copies = new LegacyCopies(cluster, local.engine(), records, vms);
     tasks.start("vm-report", REPORT, _ -> copies.publish());
-    handlers = new TakeoverHandlers(copies, local, locks);
+    handlers = new TakeoverHandlers(copies, local, locks, events);
     return () -> {
       handlers = null;
       tasks.stop();
       disarm();
       currentReporter = null;
     };
+  }
+
+  private OperationContext context(Consumer<String> warnings) {
+    return dispatcher.context(
+        Caller.trusted("cluster", Channel.SCHEDULE),
+        new Observer() {
+          @Override
+          public void progress(String phase, long doneBytes, long totalBytes) {}
+
+          @Override
+          public void warning(String message) {
+            warnings.accept(message);
+          }
+        });
   }
 
   private void takeOver(TakeOverHost request) {

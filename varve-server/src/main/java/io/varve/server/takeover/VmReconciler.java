@@ -13,6 +13,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.failover.VmPlacement;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecord.Run;
@@ -62,6 +63,7 @@ final class VmReconciler {
   private final VmRecords vms;
   private final TakeoverRecords records;
   private final TakeoverLocks locks;
+  private final ClusterEvents events;
   private final UUID self;
   private final Map<UUID, Progress> progress = new HashMap<>();
   private long searched = System.nanoTime() - INSPECTION.toNanos();
@@ -71,13 +73,15 @@ final class VmReconciler {
       LocalVms local,
       VmRecords vms,
       TakeoverRecords records,
-      TakeoverLocks locks) {
+      TakeoverLocks locks,
+      ClusterEvents events) {
     this.cluster = cluster;
     this.local = local;
     this.engine = local.engine();
     this.vms = vms;
     this.records = records;
     this.locks = locks;
+    this.events = events;
     this.self = cluster.hostId();
   }
 
@@ -364,6 +368,7 @@ final class VmReconciler {
     if (!problem.equals(vm.run().problem())
         && vms.replace(stored, vm.with(vm.run().withProblem(problem)))) {
       local.log().error("VM %s: %s".formatted(vm.name(), problem));
+      events.vmFailed(vm, problem);
     }
   }
 

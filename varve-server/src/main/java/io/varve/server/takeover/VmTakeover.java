@@ -11,6 +11,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.failover.VmPlacement;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecord.Run;
@@ -42,6 +43,7 @@ final class VmTakeover {
   private final TakeoverRecords records;
   private final VmRecords vms;
   private final LegacyCopies copies;
+  private final ClusterEvents events;
   private final Member host;
 
   /// Why VMs have no record, by name.
@@ -54,6 +56,7 @@ final class VmTakeover {
     this.records = copies.records();
     this.vms = copies.vms();
     this.copies = copies;
+    this.events = new ClusterEvents(cluster.store(), context.clock());
     this.host = host;
   }
 
@@ -157,6 +160,10 @@ final class VmTakeover {
         if (problem == null) {
           assigned.add(vm);
         } else {
+          if (vm.run().wanted()) {
+            events.vmFailed(
+                vm, "the takeover of %s cannot move it: %s".formatted(host.name(), problem));
+          }
           results.add(new HostTakenOver.Vm(vm.name(), false, false, problem, null));
         }
       }

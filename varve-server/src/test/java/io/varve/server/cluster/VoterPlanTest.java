@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.server.etcd.EtcdMembers.EtcdMember;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 class VoterPlanTest {
   private final List<HostRecord> hosts = new ArrayList<>();
   private final Map<UUID, Roster.Presence> alive = new HashMap<>();
+  private final Set<UUID> failing = new HashSet<>();
   private final List<EtcdMember> etcd = new ArrayList<>();
 
   private HostRecord join(boolean witness) {
@@ -43,7 +45,22 @@ class VoterPlanTest {
   }
 
   private VoterPlan plan() {
-    return new VoterPlan(new Roster(hosts, alive, Set.of(), Set.of()), List.copyOf(etcd));
+    return new VoterPlan(new Roster(hosts, alive, Set.of(), Set.of()), List.copyOf(etcd), failing);
+  }
+
+  @Test
+  void aFailingVoterIsRebuiltOnlyWhileTheOthersAreAHealthyMajority() {
+    join(3);
+    settle();
+    HostRecord third = hosts.getLast();
+    assertThat(plan().mayRebuild(third)).isFalse();
+
+    failing.add(third.id());
+    assertThat(plan().mayRebuild(third)).isTrue();
+    assertThat(plan().survivesWithout(hosts.getFirst())).isFalse();
+
+    failing.add(hosts.getFirst().id());
+    assertThat(plan().mayRebuild(third)).isFalse();
   }
 
   /// All members decide on the same state, and then all act. Returns the voters.

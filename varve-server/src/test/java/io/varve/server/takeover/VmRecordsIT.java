@@ -4,12 +4,17 @@ package io.varve.server.takeover;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.varve.api.audit.AuditOperations;
+import io.varve.api.audit.ReadAudit;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.RestartSetting;
 import io.varve.api.cluster.SetVm;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.doctor.ExaminePool;
 import io.varve.api.doctor.Finding;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.SetHook;
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
@@ -20,17 +25,21 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.failover.VmRecord;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -50,6 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class VmRecordsIT {
   private VmBed bed;
+  private Path notifications;
 
   @BeforeAll
   void start(@TempDir Path folder) throws IOException {
@@ -57,6 +67,12 @@ class VmRecordsIT {
     bed.start();
     bed.add(1, "web");
     bed.add(1, "db");
+    notifications = folder.resolve("notifications");
+    bed.host(3)
+        .call(
+            HookOperations.SET,
+            new SetHook(
+                "tell", HookEvent.FAILURE, null, "/bin/cat >>" + notifications, null, null, false));
   }
 
   @AfterAll
@@ -64,6 +80,24 @@ class VmRecordsIT {
     if (bed != null) {
       bed.close();
     }
+  }
+
+  private static String contents(Path file) {
+    try {
+      return Files.exists(file) ? Files.readString(file) : "";
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private List<String> auditedEvents(int host) {
+    return bed
+        .host(host)
+        .call(AuditOperations.READ, new ReadAudit(null, null, null, null, "cluster"))
+        .records()
+        .stream()
+        .map(each -> each.operation() + " " + each.subject())
+        .toList();
   }
 
   private List<String> findings() {
@@ -172,6 +206,22 @@ class VmRecordsIT {
 
   @Test
   @Order(4)
+  void takeoversAndFailedRestartsReachTheHooksAndTheAuditLogOfEveryHost() {
+    for (int host = 1; host <= 3; host++) {
+      int number = host;
+      ClusterBed.await(
+          "the audit log of h" + host,
+          () ->
+              auditedEvents(number)
+                  .containsAll(
+                      List.of("hostFailed host h1", "hostFailed host h2", "vmFailed VM db")));
+    }
+    ClusterBed.await("the hook", () -> contents(notifications).contains("taken over by h3"));
+    assertThat(contents(notifications)).contains("h2 cannot define it");
+  }
+
+  @Test
+  @Order(20)
   @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
     ClusterStore store = bed.host(3).cluster().store();
@@ -190,7 +240,7 @@ class VmRecordsIT {
   }
 
   @Test
-  @Order(5)
+  @Order(21)
   @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void aVmThatCannotStartMovesToAnotherHost() throws IOException {
     Path hook = bed.libvirt(3).hooks().resolve("qemu.d/refuse");
@@ -208,7 +258,38 @@ class VmRecordsIT {
   }
 
   @Test
-  @Order(9)
+  @Order(22)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void aVoterWithADamagedLogIsReportedAndRebuilt() throws IOException {
+    Path log;
+    try (Stream<Path> files =
+        Files.list(bed.host(2).home.resolve("cluster/etcd/data/member/wal"))) {
+      log =
+          files.filter(file -> file.toString().endsWith(".wal")).sorted().findFirst().orElseThrow();
+    }
+    try (RandomAccessFile file = new RandomAccessFile(log.toFile(), "rw")) {
+      file.seek(600);
+      file.writeBytes("damaged".repeat(9));
+    }
+    Path marker = Files.createFile(log.getParent().resolveSibling("old"));
+    bed.host(2).etcd().forEach(ProcessHandle::destroyForcibly);
+
+    ClusterBed.await(
+        "a finding",
+        () -> findings().stream().anyMatch(each -> each.contains("voter 'h2' is failing")));
+    ClusterBed.await("the rebuild", () -> Files.notExists(marker));
+    ClusterBed.await(
+        "three healthy voters",
+        () -> {
+          ClusterView view = bed.host(3).cluster().view();
+          return view.voters().size() == 3 && view.etcdProblems().isEmpty();
+        });
+    bed.host(1).kill();
+    bed.host(3).awaitSeeing(bed.host(1), false);
+  }
+
+  @Test
+  @Order(30)
   void aRecordEndsWithTheRegistrationOfItsVm() {
     bed.host(3).call(VmOperations.REMOVE, new VmRequest("db"));
 
