@@ -130,12 +130,7 @@ export function TakeoverDialog({ host }: { host: string }) {
           </>
         )}
       </Loaded>
-      <Checkbox
-        label="Start its VMs on this host"
-        data-autofocus
-        name="restart"
-        {...restartInput}
-      />
+      <Checkbox label="Start its VMs" data-autofocus name="restart" {...restartInput} />
     </ActionDialog>
   );
 }

@@ -9,4 +9,7 @@ public record Maintenance(
     String host,
     boolean maintenance,
     List<MigratedVm> migrated,
-    @Doc("VMs that are off. They stay registered on the host.") List<String> stopped) {}
+    @Doc(
+            "VMs that are off and that the cluster has no record of. They stay registered on the"
+                + " host.")
+        List<String> stopped) {}

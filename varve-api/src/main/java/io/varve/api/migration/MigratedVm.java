@@ -5,7 +5,7 @@ import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-@Doc("A VM that now runs on another host.")
+@Doc("A VM that is now on another host.")
 public record MigratedVm(
     @Nullable String vm,
     String source,

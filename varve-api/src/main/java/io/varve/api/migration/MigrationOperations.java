@@ -16,7 +16,7 @@ public final class MigrationOperations {
 
   public static final Operation<MigrateVm, MigratedVm> MIGRATE =
       Operation.post("migrateVm", "/vms/{vm}/migrate", MigrateVm.class)
-          .requires(Permission.OPERATE, "Migrates a running libvirt VM to another host")
+          .requires(Permission.OPERATE, "Moves a libvirt VM to another host")
           .runs(Placement.LOCAL)
           .returns(MigratedVm.class);
 

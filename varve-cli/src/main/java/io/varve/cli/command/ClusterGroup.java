@@ -314,7 +314,7 @@ final class ClusterGroup {
     @Parameters(index = "0", paramLabel = "HOST")
     String name = "";
 
-    @Option(names = "--force", description = "also if it is running, or owns disks")
+    @Option(names = "--force", description = "also if it is running, or has disks or VMs")
     boolean force;
 
     @Override

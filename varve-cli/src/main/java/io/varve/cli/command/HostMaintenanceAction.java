@@ -22,9 +22,9 @@ import picocli.CommandLine.Parameters;
     description = {
       "Migrates a host's VMs away, so that it can be rebooted or upgraded.",
       "The host is marked first: it receives no migrations and is not taken over automatically"
-          + " until --end. Each running libvirt VM then goes to the host with the most free memory."
-          + " The command fails if anything is left running, and may be repeated. VMs that are off"
-          + " stay, and no VM moves back by itself.",
+          + " until --end. Each libvirt VM, running or off, then goes to the host with the most"
+          + " free memory. The command fails if anything that uses a shared disk is left, and may"
+          + " be repeated. No VM moves back by itself.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -28,10 +28,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "migrate",
     description = {
-      "Moves a running VM to another host of the cluster.",
-      "A libvirt VM needs only this command, on any host. Its memory travels over the"
-          + " cluster's TLS connections, and its definition and registration move with it. All its"
-          + " writable disks must be in shared pools.",
+      "Moves a VM to another host of the cluster.",
+      "A libvirt VM needs only this command, on any host. Its memory travels over the cluster's TLS"
+          + " connections, and its definition and registration move with it. All its writable disks"
+          + " must be in shared pools. A VM that is off also moves while its host is down.",
       "",
       "For plain QEMU or a platform, run --prepare, start the target's QEMU with the"
           + " disks that it prints, migrate the guest, and run --finish. Files that QEMU opens"

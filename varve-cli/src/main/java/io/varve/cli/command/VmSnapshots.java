@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.RevertVm;
@@ -17,6 +18,7 @@ import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
 import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -172,14 +174,26 @@ final class VmSnapshots {
       RevertVm request =
           new RevertVm(
               point.vm(), point.snapshot(), restart, keepAs, true, resume, definition, trust);
-      VmRevertPreview preview = session.call(VmOperations.PREVIEW_REVERT, request);
-      VmText.announcePause(session, point.vm(), preview.memoryPauseBytes());
-      if (preview.needsConfirmation() && !session.confirmed(question(preview))) {
+      if (!isConfirmed(session, request)) {
         return;
       }
       RevertedVm reverted = session.call(VmOperations.REVERT, request);
       session.answer(reverted, lines(session, reverted, point.snapshot()));
       JobText.finish(session, reverted.jobResults(), background);
+    }
+
+    private boolean isConfirmed(Session session, RevertVm request) throws IOException {
+      VmRevertPreview preview;
+      try {
+        preview = session.call(VmOperations.PREVIEW_REVERT, request);
+      } catch (ApiException e) {
+        if (!e.is("vm-stranded")) {
+          throw e;
+        }
+        return session.confirmed(e.problem().detail() + ". Moves it to this host, and reverts it.");
+      }
+      VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
+      return !preview.needsConfirmation() || session.confirmed(question(preview));
     }
 
     private String question(VmRevertPreview preview) {

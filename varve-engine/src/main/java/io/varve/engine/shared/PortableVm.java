@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// @param files the IDs of the disks whose files QEMU opens, by device
 /// @param exports the disks and snapshots that it gets from the server
 /// @param disks the IDs of all disks that it writes to
-/// @param firmware it has UEFI variables, which stay on its host
+/// @param firmware it has UEFI variables
+/// @param tpm it has the state of a TPM. False in the description of an earlier release
 /// @param obstacle why no other host can run it; null if one can
 public record PortableVm(
     String name,
@@ -25,6 +26,7 @@ public record PortableVm(
     List<String> exports,
     List<UUID> disks,
     boolean firmware,
+    boolean tpm,
     @Nullable String obstacle) {
 
   /// libvirt always prints this element in KiB.
@@ -38,6 +40,10 @@ public record PortableVm(
   }
 
   public PortableVm withAddress(String other) {
-    return new PortableVm(name, other, definition, files, exports, disks, firmware, obstacle);
+    return new PortableVm(name, other, definition, files, exports, disks, firmware, tpm, obstacle);
+  }
+
+  public PortableVm withObstacle(@Nullable String other) {
+    return new PortableVm(name, address, definition, files, exports, disks, firmware, tpm, other);
   }
 }

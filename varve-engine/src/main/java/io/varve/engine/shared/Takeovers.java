@@ -71,6 +71,21 @@ public interface Takeovers {
   /// @throws io.varve.engine.BusyException if another host uses one of its disks
   List<VmCloneChange> define(PortableVm vm);
 
+  /// Copies the UEFI variables and the TPM state of a registered VM into its pool, if they differ
+  /// from the last copy. Returns the current copy; null if it has neither.
+  @Nullable FirmwareCopy saveFirmware(UUID id, PortableVm vm, @Nullable FirmwareCopy last);
+
+  /// Replaces the UEFI variables and the TPM state of a VM of [#define], which must be off.
+  void restoreFirmware(UUID id, PortableVm vm, FirmwareCopy copy);
+
+  /// Deletes a VM's copies of [#saveFirmware] from a pool.
+  void deleteFirmware(UUID id, String pool);
+
+  /// The names of the unregistered domains that have a disk of a shared pool.
+  ///
+  /// @param hypervisor the address of any domain there
+  List<String> unregistered(String hypervisor);
+
   /// Registers a VM of [#define] in this home, and records that its disks are here.
   void register(PortableVm vm);
 

@@ -123,7 +123,7 @@ public final class ClusterHealth {
       for (VmRecord vm : VmPlacement.sorted(vms)) {
         if (vm.host().equals(host.id())
             && vm.run().wanted()
-            && vm.vm().obstacle() == null
+            && vm.obstacle() == null
             && placement.place(vm, null).filter(VmPlacement.Choice::fits).isEmpty()) {
           left.add(vm.name());
         }

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Shows and changes the cluster's records of VMs for a request.
@@ -115,12 +116,35 @@ public final class ClusterVms {
   }
 
   /// The ID of a VM that has a disk in a shared pool; null for any other.
-  private static @Nullable UUID sharedId(OperationContext context, String vm) {
+  static @Nullable UUID sharedId(OperationContext context, String vm) {
     List<String> pools = EngineViews.of(context.varve()).poolsOfVm(vm);
     return SharedPools.of(context.varve()).list().stream()
             .anyMatch(each -> pools.contains(each.name()))
         ? Takeovers.of(context.varve()).idOf(vm)
         : null;
+  }
+
+  /// Records that a VM which no host can act on should stay off. Returns false for any other VM.
+  public static boolean stopStranded(OperationContext context, String vm) {
+    boolean stranded = VmMoves.stranded(context, vm).isPresent();
+    if (stranded) {
+      recordPower(context, vm, false);
+    }
+    return stranded;
+  }
+
+  /// What would lose its host if that left the cluster, one phrase each.
+  public static List<String> leftOn(Cluster cluster, UUID host) {
+    Stream<String> vms =
+        new VmRecords(cluster.store())
+            .all().stream()
+                .filter(vm -> vm.host().equals(host))
+                .map(vm -> "VM '" + vm.name() + "'");
+    return Stream.concat(
+            vms,
+            UnregisteredDomains.of(cluster.store(), host).stream()
+                .map(name -> "the unregistered domain '" + name + "'"))
+        .toList();
   }
 
   /// Records that a command has started or stopped a VM. Its host would notice a start within

@@ -2,6 +2,7 @@
 package io.varve.ops.failover;
 
 import io.varve.api.cluster.RestartSetting;
+import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
 import io.varve.ops.cluster.ClusterView;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param pools the names of its shared pools
 /// @param host that keeps the record up to date, and starts the VM
 /// @param formerHosts may still have a copy of the VM. Empty once `host` has defined it
+/// @param firmware the newest copy of its UEFI variables and TPM state; null if there is none
 public record VmRecord(
     UUID id,
     PortableVm vm,
@@ -24,7 +26,8 @@ public record VmRecord(
     UUID host,
     List<UUID> formerHosts,
     Settings settings,
-    Run run) {
+    Run run,
+    @Nullable FirmwareCopy firmware) {
 
   /// @param order lower numbers start first
   public record Settings(RestartSetting restart, int order) {
@@ -69,7 +72,7 @@ public record VmRecord(
 
   /// A VM that is off, with the default settings.
   public static VmRecord of(UUID id, PortableVm vm, List<String> pools, UUID host) {
-    return new VmRecord(id, vm, pools, host, List.of(), Settings.DEFAULT, Run.OFF);
+    return new VmRecord(id, vm, pools, host, List.of(), Settings.DEFAULT, Run.OFF, null);
   }
 
   private static List<UUID> plus(List<UUID> hosts, UUID host) {
@@ -103,31 +106,47 @@ public record VmRecord(
   }
 
   public VmRecord with(Run other) {
-    return new VmRecord(id, vm, pools, host, formerHosts, settings, other);
+    return new VmRecord(id, vm, pools, host, formerHosts, settings, other, firmware);
   }
 
   public VmRecord with(Settings other) {
-    return new VmRecord(id, vm, pools, host, formerHosts, other, run);
+    return new VmRecord(id, vm, pools, host, formerHosts, other, run, firmware);
   }
 
   public VmRecord with(PortableVm definition, List<String> itsPools) {
-    return new VmRecord(id, definition, itsPools, host, formerHosts, settings, run);
+    return new VmRecord(id, definition, itsPools, host, formerHosts, settings, run, firmware);
+  }
+
+  public VmRecord withFirmware(@Nullable FirmwareCopy copy) {
+    return new VmRecord(id, vm, pools, host, formerHosts, settings, run, copy);
+  }
+
+  /// Why no other host can run it; null if one can.
+  public @Nullable String obstacle() {
+    return vm.obstacle() == null && vm.tpm() && firmware == null
+        ? "the state of its TPM has not been copied from its host"
+        : vm.obstacle();
+  }
+
+  /// True if another host would start it with default UEFI variables.
+  public boolean lacksVariables() {
+    return vm.firmware() && firmware == null;
   }
 
   /// Assigns it to another host, which has yet to define it.
   public VmRecord assignedTo(UUID target) {
     List<UUID> former = plus(formerHosts, host).stream().filter(id -> !id.equals(target)).toList();
-    return new VmRecord(id, vm, pools, target, former, settings, run.withBoot(null));
+    return new VmRecord(id, vm, pools, target, former, settings, run.withBoot(null), firmware);
   }
 
   /// Records that it is already on another host, as after a migration.
   public VmRecord foundOn(UUID other) {
     return isArriving()
         ? assignedTo(other)
-        : new VmRecord(id, vm, pools, other, formerHosts, settings, run);
+        : new VmRecord(id, vm, pools, other, formerHosts, settings, run, firmware);
   }
 
   public VmRecord arrived() {
-    return new VmRecord(id, vm, pools, host, List.of(), settings, run.withProblem(null));
+    return new VmRecord(id, vm, pools, host, List.of(), settings, run.withProblem(null), firmware);
   }
 }

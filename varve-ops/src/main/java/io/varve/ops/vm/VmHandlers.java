@@ -39,6 +39,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.failover.ClusterVms;
+import io.varve.ops.failover.VmMoves;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -156,6 +157,7 @@ public final class VmHandlers {
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
     VmSnapshotSpec spec =
         new VmSnapshotSpec(request.quiesce(), request.memory(), timeout, request.force());
+    VmMoves.fetch(context, request.vm(), false);
     VmSnapshotOutcome taken =
         context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);
     taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
@@ -172,6 +174,7 @@ public final class VmHandlers {
   }
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context) {
+    VmMoves.requireReachable(context, request.vm());
     VmReverts revert = new VmReverts(request, context);
     VmRevertPreview preview = revert.preview();
     if (preview.effect() != VmRevertEffect.REFUSED) {
@@ -181,6 +184,7 @@ public final class VmHandlers {
   }
 
   private static RevertedVm revert(RevertVm request, OperationContext context) {
+    VmMoves.fetch(context, request.vm(), false);
     VmReverts revert = new VmReverts(request, context);
     BitmapWarnings bitmaps = revert.bitmaps();
     RevertedVm reverted = revert.run();
@@ -190,6 +194,7 @@ public final class VmHandlers {
 
   private static Vm start(VmRequest request, OperationContext context) {
     EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    VmMoves.fetch(context, request.vm(), true);
     Hypervisors.of(context.varve()).start(request.vm());
     ClusterVms.recordPower(context, request.vm(), true);
     return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
@@ -198,6 +203,10 @@ public final class VmHandlers {
   private static Vm stop(StopVm request, OperationContext context) {
     Duration timeout = Fields.duration("timeout", request.timeout());
     EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    if (ClusterVms.stopStranded(context, request.vm())) {
+      return VmResults.of(
+          context.varve().vms().show(request.vm()), context.varve(), OwnerHosts.of(context));
+    }
     Hypervisors hypervisors = Hypervisors.of(context.varve());
     if (request.force()) {
       hypervisors.powerOff(request.vm());

@@ -39,7 +39,8 @@ class VmPlacementTest {
 
   private static VmRecord running(String name, int gib, Member host) {
     String xml = "<domain><memory unit='KiB'>%d</memory></domain>".formatted(gib << 20);
-    PortableVm vm = new PortableVm(name, "", xml, Map.of(), List.of(), List.of(), false, null);
+    PortableVm vm =
+        new PortableVm(name, "", xml, Map.of(), List.of(), List.of(), false, false, null);
     return VmRecord.of(UUID.randomUUID(), vm, List.of("main"), host.id())
         .with(VmRecord.Run.running(host.bootId()));
   }

@@ -13,6 +13,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.token.TokenStore;
 import io.varve.server.etcd.EtcdKeys;
@@ -76,6 +77,7 @@ final class Leaving {
           "Run this on the witness first: varve cluster leave");
     }
     if (!others.isEmpty()) {
+      requireNoVms(node, self);
       handOverVote(node, self);
     }
     if (!others.isEmpty() || !node.voters().isManaged()) {
@@ -125,6 +127,7 @@ final class Leaving {
             "Run this there: varve cluster leave. If that is impossible, add `force`.");
       }
       requireNoDisks(host, "Take them over first: varve host takeover " + host.name());
+      requireNoVms(node, host);
     }
     if (plan.voterIds().contains(id) && !plan.survivesWithout(host)) {
       throw noMajorityWithout(host);
@@ -162,6 +165,18 @@ final class Leaving {
             "'%s' owns disks of shared pools, such as %s".formatted(host.name(), owner.address()),
             cure);
       }
+    }
+  }
+
+  private static void requireNoVms(ClusterNode node, HostRecord host) {
+    List<String> left = host.witness() ? List.of() : ClusterVms.leftOn(node, host.id());
+    if (!left.isEmpty()) {
+      throw refused(
+          "host-not-empty",
+          "'%s' still has %s".formatted(host.name(), String.join(", ", left)),
+          ("Move its VMs: varve host maintenance %s. With `force`, the cluster keeps their"
+                  + " definitions, and loses those of unregistered domains.")
+              .formatted(host.name()));
     }
   }
 

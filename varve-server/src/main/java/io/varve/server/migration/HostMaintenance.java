@@ -14,19 +14,25 @@ import io.varve.engine.VarveException;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.failover.UnregisteredDomains;
+import io.varve.ops.failover.VmMoves;
 import io.varve.ops.failover.VmPlacement;
 import io.varve.ops.failover.VmRecord;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Marks a host for maintenance and migrates its VMs, one at a time.
@@ -52,14 +58,15 @@ final class HostMaintenance {
     MaintenanceTargets targets = new MaintenanceTargets(cluster, view, host, request.to());
     List<TakeoverPlan.Vm> vms = new ArrayList<>();
     for (VmRecord vm : targets.records()) {
-      if (vm.run().wanted()) {
-        vms.add(VmPlacement.planned(vm.name(), targets.choose(vm)));
-      }
+      vms.add(
+          vm.obstacle() == null
+              ? VmPlacement.planned(vm.name(), targets.choose(vm))
+              : new TakeoverPlan.Vm(vm.name(), vm.obstacle(), null, true));
     }
     return new MaintenancePlan(host.name(), vms);
   }
 
-  /// Fails if anything still runs on the host, which stays marked.
+  /// Fails if anything that uses a shared disk is left on the host, which stays marked.
   Maintenance begin(BeginMaintenance request, OperationContext context) {
     Cluster cluster = parts.peers().cluster();
     ClusterView view = cluster.view().requireQuorum();
@@ -71,6 +78,7 @@ final class HostMaintenance {
       return parts.peers().forward(host, MigrationOperations.BEGIN_MAINTENANCE, request, context);
     }
     cluster.setMaintenance(member.id(), true);
+    VmMoves moves = new VmMoves(context, cluster);
     List<MigratedVm> migrated = new ArrayList<>();
     List<String> stopped = new ArrayList<>();
     Map<String, String> failures = new TreeMap<>();
@@ -78,15 +86,45 @@ final class HostMaintenance {
       try {
         if (isRunning(vm)) {
           migrated.add(driver.migrate(vm, targets.require(vm), context));
-        } else {
+        } else if (moves.find(vm).isEmpty()) {
           stopped.add(vm);
         }
       } catch (IOException | ApiException | VarveException e) {
         failures.put(vm, "VM '%s': %s".formatted(vm, Problems.of(e).detail()));
       }
     }
+    if (self && !targets.records().isEmpty()) {
+      // The rows of a VM that has just stopped may still show it as running.
+      parts.owners().recordVms();
+    }
+    for (VmRecord vm : targets.records()) {
+      if (!failures.containsKey(vm.name())
+          && migrated.stream().noneMatch(each -> vm.name().equals(each.vm()))) {
+        try {
+          migrated.add(moves.move(vm, view.named(targets.require(vm).name())));
+        } catch (ApiException | VarveException e) {
+          failures.put(vm.name(), "VM '%s': %s".formatted(vm.name(), Problems.of(e).detail()));
+        }
+      }
+    }
+    if (self) {
+      reportUnregistered();
+    }
     requireEmpty(host, migrated, stopped, failures);
     return new Maintenance(host.name(), true, migrated, stopped);
+  }
+
+  /// Tells the other hosts which domains here use a shared disk without being registered.
+  void reportUnregistered() {
+    Cluster cluster = parts.peers().cluster();
+    LocalLibvirt libvirt = LocalLibvirt.ofServer(parts.environment());
+    if (Files.isWritable(libvirt.socket(parts.environment()))
+        && !SharedPools.of(parts.varve()).list().isEmpty()) {
+      UnregisteredDomains.report(
+          cluster.store(),
+          cluster.hostId(),
+          Takeovers.of(parts.varve()).unregistered(libvirt.address(new UUID(0, 0).toString())));
+    }
   }
 
   /// In the order of [#plan].
@@ -113,6 +151,9 @@ final class HostMaintenance {
   private void requireEmpty(
       Host host, List<MigratedVm> migrated, List<String> stopped, Map<String, String> failures) {
     List<String> left = new ArrayList<>(failures.values());
+    for (String domain : UnregisteredDomains.of(parts.peers().cluster().store(), host.id())) {
+      left.add("domain '" + domain + "' uses a shared disk, and is not registered");
+    }
     for (DiskOwner owner : parts.owners().list()) {
       String vm = owner.vm();
       boolean reported = vm != null && (failures.containsKey(vm) || stopped.contains(vm));
@@ -125,8 +166,8 @@ final class HostMaintenance {
           "host-not-empty",
           "host '%s' is marked for maintenance, and %d of its VMs have moved, but: %s"
               .formatted(host.name(), migrated.size(), String.join("; ", left)),
-          "Migrate or stop the rest, or choose their target with --to. Then run again: varve host"
-              + " maintenance "
+          "Register, migrate or remove the rest, or choose their target with --to. Then run again:"
+              + " varve host maintenance "
               + host.name());
     }
   }

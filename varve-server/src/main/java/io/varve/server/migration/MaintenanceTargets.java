@@ -64,7 +64,8 @@ final class MaintenanceTargets {
             .orElseGet(() ->
                 VmRecord.of(
                     UUID.randomUUID(),
-                    new PortableVm(name, "", "", Map.of(), List.of(), List.of(), false, null),
+                    new PortableVm(
+                        name, "", "", Map.of(), List.of(), List.of(), false, false, null),
                     List.of(),
                     source.id()));
     return require(vm.with(VmRecord.Run.due(false)));

@@ -26,7 +26,10 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
+import io.varve.ops.cluster.Member;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.failover.VmMoves;
+import io.varve.ops.failover.VmRecord;
 import io.varve.ops.vm.VmAddresses;
 import io.varve.server.disk.DiskService;
 import io.varve.server.disk.OutgoingDisks;
@@ -35,6 +38,7 @@ import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -81,6 +85,10 @@ public final class MigrationService {
     MigrationMonitor monitor = new MigrationMonitor(parts, source, driver);
     parts.disks().incoming().use(peers);
     monitor.start(tasks);
+    tasks.start(
+        "unregistered-domains",
+        Duration.ofSeconds(30),
+        _ -> new HostMaintenance(parts, driver).reportUnregistered());
     return () -> {
       try (relay;
           tunnel) {
@@ -164,8 +172,26 @@ public final class MigrationService {
         : owners.getFirst().host();
   }
 
+  /// The owner rows follow a start or a stop only after two seconds, so the VM's host updates them.
+  private boolean isOff(String vm) {
+    if (parts.guests().find(vm) != null) {
+      parts.owners().recordVms();
+    }
+    return parts.owners().ofVm(vm).stream().noneMatch(DiskOwner::isExclusive);
+  }
+
   private MigratedVm migrate(MigrateVm request, OperationContext context) throws IOException {
     ClusterView view = admit(request.vm(), context);
+    VmMoves moves = new VmMoves(context, peers.cluster());
+    VmRecord off = moves.find(request.vm()).filter(_ -> isOff(request.vm())).orElse(null);
+    if (off != null) {
+      Member home = view.find(off.host()).orElse(null);
+      Host source = new Host(off.host(), home == null ? "" : home.name());
+      Targets.require(view, request.host(), source);
+      return home != null && home.alive() && !peers.isSelf(source)
+          ? peers.forward(source, MigrationOperations.MIGRATE, request, context)
+          : moves.move(off, view.named(request.host()));
+    }
     Host from = hostOf(request.vm());
     Host to = Targets.require(view, request.host(), from);
     return peers.isSelf(from)

@@ -42,7 +42,7 @@ record LegacyCopies(Cluster cluster, Takeovers engine, TakeoverRecords records, 
         continue;
       }
       if (vm != null && needed) {
-        if (!vm.vm().equals(copy.vm())) {
+        if (!copyOf(vm).equals(copy)) {
           records.replaceVm(self, old.revision(), copyOf(vm));
         }
       } else if (vm != null || !engine.definedVms().contains(copy.name())) {
@@ -55,7 +55,12 @@ record LegacyCopies(Cluster cluster, Takeovers engine, TakeoverRecords records, 
   }
 
   private static VmReport copyOf(VmRecord vm) {
-    return new VmReport(vm.name(), vm.vm(), VmState.AT_HOME, false, null);
+    // An earlier release would start it with a new TPM.
+    PortableVm definition =
+        vm.vm().tpm()
+            ? vm.vm().withObstacle("the state of its TPM is stored on its host")
+            : vm.vm();
+    return new VmReport(vm.name(), definition, VmState.AT_HOME, false, null);
   }
 
   /// The copies of a host that have not moved.
@@ -76,8 +81,10 @@ record LegacyCopies(Cluster cluster, Takeovers engine, TakeoverRecords records, 
     }
     List<String> pools = engine.poolsOf(vm);
     VmRecord.Run run = copy.wasRunning() ? VmRecord.Run.due(false) : VmRecord.Run.OFF;
-    if (!vms.create(VmRecord.of(id, vm, pools, host).with(run))) {
-      vms.update(id, old -> old.host().equals(host) ? old.with(vm, pools) : old);
+    if (!vms.create(VmRecord.of(id, vm, pools, host).with(run))
+        && !HostStatus.all(cluster.store()).containsKey(host)) {
+      // The record is from before the VM came to a host that does not update it.
+      vms.update(id, old -> old.host().equals(host) ? old.with(vm, pools).withFirmware(null) : old);
     }
   }
 }

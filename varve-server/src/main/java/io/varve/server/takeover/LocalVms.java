@@ -4,11 +4,14 @@ package io.varve.server.takeover;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.vm.VmState;
+import io.varve.ops.failover.VmRecord;
 import io.varve.ops.io.Tool;
 import io.varve.server.runtime.ServerLog;
 import java.io.IOException;
@@ -27,12 +30,20 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
   }
 
   /// Defines and registers a VM. It may be repeated.
-  void install(PortableVm recorded) throws IOException {
-    PortableVm vm = recorded.withAddress(addressHere(recorded.address()));
+  void install(VmRecord record) throws IOException {
+    PortableVm vm = record.vm().withAddress(addressHere(record.vm().address()));
+    // A domain that has only lost its registration may have newer files than the copy.
+    boolean current =
+        Guests.of(varve)
+            .call(
+                vm.address(), false, guest -> !record.isArriving() || guest.state() != VmState.OFF);
     engine()
         .define(vm)
         .forEach(change ->
             log.warning("VM %s: %s: %s".formatted(vm.name(), change.item(), change.detail())));
+    if (record.firmware() != null && !current) {
+      engine().restoreFirmware(record.id(), vm, record.firmware());
+    }
     for (String disk : vm.exports()) {
       DiskHost.of(varve).exports().attach(disk);
     }

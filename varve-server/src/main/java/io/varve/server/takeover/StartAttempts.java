@@ -24,6 +24,11 @@ final class StartAttempts {
     return count >= PER_HOST;
   }
 
+  /// True between the last quick attempt and the first slow one.
+  boolean isJustExhausted() {
+    return count == PER_HOST;
+  }
+
   void add(long now) {
     count++;
     last = now;

@@ -53,6 +53,7 @@ final class VmReconciler {
     StartAttempts attempts = new StartAttempts();
     long revision;
     long inspected;
+    boolean copyFailed;
     @Nullable Long waitingSince;
     @Nullable Long unknownSince;
   }
@@ -149,7 +150,7 @@ final class VmReconciler {
       if (!vm.host().equals(self) && names.containsKey(vm.id())) {
         round.attempt("VM " + vm.name(), () -> follow(stored, local.owners(vm.vm()), false));
       } else if (view.find(vm.host()).isEmpty() && isRemoved(vm)) {
-        vms.delete(stored);
+        forget(stored);
       }
     }
   }
@@ -201,7 +202,7 @@ final class VmReconciler {
       return;
     }
     if (name == null && isRemoved(vm)) {
-      vms.delete(stored);
+      forget(stored);
     } else if (name == null || vm.isArriving()) {
       attempt(stored, "define", () -> arrive(stored, taken));
     } else {
@@ -223,7 +224,7 @@ final class VmReconciler {
     if (taken) {
       throw new IOException("its earlier copy on this host has not been removed yet");
     }
-    local.install(vm.vm());
+    local.install(vm);
     if (vms.get(vm.id()).filter(now -> now.value().host().equals(self)).isEmpty()) {
       // This host was taken over meanwhile, and is one of the former hosts now.
       return;
@@ -237,18 +238,20 @@ final class VmReconciler {
   private void inspect(Stored stored, String name, UUID boot) throws IOException {
     VmRecord vm = stored.value();
     Progress seen = progress(vm);
-    VmPower power;
+    VmPower power = null;
     try {
       power = engine.power(name);
       PortableVm current = power == VmPower.UNDEFINED ? null : describe(name);
       if (current != null) {
-        vm = vm.with(current, engine.poolsOf(current));
+        vm = withFirmware(vm.with(current, engine.poolsOf(current)));
       } else if (hasNoSharedDisk(name)) {
-        vms.delete(stored);
+        forget(stored);
         return;
       }
     } catch (VarveException e) {
-      reportUnknown(stored, e.reason());
+      if (power != VmPower.RUNNING) {
+        reportUnknown(stored, e.reason());
+      }
       throw e;
     }
 
@@ -275,6 +278,33 @@ final class VmReconciler {
     } else {
       restart(stored, boot);
     }
+  }
+
+  /// A failure to copy must not prevent a restart on this host.
+  private VmRecord withFirmware(VmRecord vm) {
+    try {
+      VmRecord saved = vm.withFirmware(engine.saveFirmware(vm.id(), vm.vm(), vm.firmware()));
+      progress(vm).copyFailed = false;
+      return saved;
+    } catch (VarveException e) {
+      if (!progress(vm).copyFailed) {
+        String message = "cannot copy its UEFI variables and TPM state: " + e.reason();
+        local.log().error("VM %s: %s".formatted(vm.name(), message));
+        events.vmFailed(vm, message);
+      }
+      progress(vm).copyFailed = true;
+      return vm;
+    }
+  }
+
+  private void forget(Stored stored) {
+    VmRecord vm = stored.value();
+    for (String pool : vm.pools()) {
+      if (local.hasPools(List.of(pool))) {
+        engine.deleteFirmware(vm.id(), pool);
+      }
+    }
+    vms.delete(stored);
   }
 
   /// True if its disks were moved to other pools, or their pool is no longer shared.
@@ -329,8 +359,14 @@ final class VmReconciler {
   /// Runs a step if it is due, or passes the VM on if it has been tried often enough.
   private void attempt(Stored stored, String action, PeriodicTasks.Step step) {
     StartAttempts attempts = progress(stored.value()).attempts;
-    if (!attempts.isDue(System.nanoTime())
-        || (attempts.isExhausted() && relocate(stored))
+    if (!attempts.isDue(System.nanoTime())) {
+      return;
+    }
+    if (attempts.isJustExhausted() && stored.value().run().problem() == null) {
+      report(stored, "it keeps crashing on " + hostName());
+      return;
+    }
+    if ((attempts.isExhausted() && relocate(stored))
         || vms.get(stored.value().id()).filter(stored::equals).isEmpty()) {
       return;
     }
@@ -346,8 +382,8 @@ final class VmReconciler {
   /// Returns false if the VM has to stay.
   private boolean relocate(Stored stored) {
     VmRecord vm = stored.value();
-    if (vm.vm().obstacle() != null
-        || (vm.vm().firmware() && !vm.isArriving())
+    if (vm.obstacle() != null
+        || (vm.lacksVariables() && !vm.isArriving())
         || local.owners(vm.vm()).stream().anyMatch(DiskOwner::isExclusive)) {
       return false;
     }

@@ -4,14 +4,17 @@ package io.varve.server.takeover;
 import io.varve.api.Channel;
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeoverPlan;
+import io.varve.engine.Pause;
 import io.varve.engine.VarveException;
 import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.failover.ClusterEvents;
+import io.varve.ops.failover.HostStatus;
 import io.varve.ops.failover.VmPlacement;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecord.Run;
@@ -29,6 +32,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The part of a takeover that concerns VMs. It assigns their records to other hosts, whose
@@ -36,6 +40,9 @@ import org.jspecify.annotations.Nullable;
 final class VmTakeover {
   /// How long the result waits for one VM, which may itself wait for its turn.
   private static final Duration PATIENCE = VmReconciler.ORDER_LIMIT.plusMinutes(1);
+
+  /// How long the placement waits for hosts that report a pool as unavailable.
+  private static final Duration RECOVERY = Duration.ofSeconds(4);
 
   private final OperationContext context;
   private final Cluster cluster;
@@ -87,7 +94,7 @@ final class VmTakeover {
     VmPlacement placement = VmPlacement.of(cluster, view, vms.all());
     List<TakeoverPlan.Vm> plan = new ArrayList<>();
     for (VmRecord vm : own) {
-      String obstacle = vm.vm().obstacle();
+      String obstacle = vm.obstacle();
       plan.add(
           obstacle == null
               ? VmPlacement.planned(vm.name(), placement.place(vm, preferredHost()))
@@ -153,7 +160,7 @@ final class VmTakeover {
   List<HostTakenOver.Vm> move(List<String> pools, boolean restart) {
     List<HostTakenOver.Vm> results = new ArrayList<>();
     List<VmRecord> assigned = new ArrayList<>();
-    VmPlacement placement = VmPlacement.of(cluster, cluster.view().requireQuorum(), vms.all());
+    VmPlacement placement = placement(pools);
     for (VmRecord vm : ofHost()) {
       if (!Collections.disjoint(vm.pools(), pools)) {
         String problem = assign(vm, placement, restart);
@@ -182,10 +189,38 @@ final class VmTakeover {
     return results;
   }
 
+  /// CephFS may have blocked all hosts until the eviction, so their reports need a moment. This
+  /// host needs none, because it has just read the pools.
+  private VmPlacement placement(List<String> pools) {
+    long start = System.nanoTime();
+    while (true) {
+      ClusterView view = cluster.view().requireQuorum();
+      Map<UUID, HostStatus> statuses = new HashMap<>(HostStatus.all(cluster.store()));
+      List<String> readable = pools.stream().filter(pool -> local.hasPools(List.of(pool))).toList();
+      statuses.computeIfPresent(
+          cluster.hostId(),
+          (_, own) ->
+              new HostStatus(
+                  own.memoryBytes(),
+                  own.availableBytes(),
+                  Stream.concat(own.pools().stream(), readable.stream()).toList(),
+                  Map.of()));
+      boolean blocked =
+          view.hosts().stream()
+              .filter(Member::alive)
+              .flatMap(each -> Stream.ofNullable(statuses.get(each.id())))
+              .anyMatch(status -> !Collections.disjoint(status.unavailable().keySet(), pools));
+      if (!blocked || System.nanoTime() - start > RECOVERY.toNanos()) {
+        return new VmPlacement(view, statuses, vms.all());
+      }
+      Pause.REAL.pause(Duration.ofMillis(200));
+    }
+  }
+
   /// Returns why the VM stays; null if it was assigned.
   private @Nullable String assign(VmRecord vm, VmPlacement placement, boolean restart) {
-    if (vm.vm().obstacle() != null) {
-      return vm.vm().obstacle() + ". Define it by hand, or restore it from a replica.";
+    if (vm.obstacle() != null) {
+      return vm.obstacle() + ". Define it by hand, or restore it from a replica.";
     }
     for (DiskOwner owner : local.owners(vm.vm())) {
       if (owner.isExclusive()) {
@@ -216,7 +251,14 @@ final class VmTakeover {
           "VM %s goes to %s, which has too little free memory for it"
               .formatted(vm.name(), choice.host().name()));
     }
-    if (vm.vm().firmware()) {
+    FirmwareCopy firmware = vm.firmware();
+    if (firmware != null) {
+      Duration age = Duration.between(firmware.time(), context.clock().instant());
+      context.warn(
+          "VM %s gets the UEFI variables and TPM state that were copied %d s ago, at their last known change"
+              .formatted(vm.name(), Math.max(0, age.toSeconds())));
+    }
+    if (vm.lacksVariables()) {
       context.warn(
           ("VM %s gets default UEFI variables, because its own are stored on %s. Its boot entries"
                   + " and enrolled Secure Boot keys are missing")

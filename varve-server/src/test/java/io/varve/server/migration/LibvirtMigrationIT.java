@@ -245,7 +245,15 @@ class LibvirtMigrationIT {
 
     takeovers.define(
         new PortableVm(
-            vm.name(), vm.address(), elsewhere, vm.files(), vm.exports(), vm.disks(), false, null));
+            vm.name(),
+            vm.address(),
+            elsewhere,
+            vm.files(),
+            vm.exports(),
+            vm.disks(),
+            false,
+            false,
+            null));
 
     second.virsh("start", "--paused", "vhost").ok();
     second.virsh("destroy", "vhost").ok();

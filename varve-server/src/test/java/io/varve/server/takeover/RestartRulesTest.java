@@ -29,7 +29,7 @@ class RestartRulesTest {
       new ClusterView(List.of(new Member(H1, "h1", "", 0, false, "", true, BOOT, false)), null);
 
   private static VmRecord vm(int order, Run run) {
-    PortableVm vm = new PortableVm("a", "", "", Map.of(), List.of(), List.of(), false, null);
+    PortableVm vm = new PortableVm("a", "", "", Map.of(), List.of(), List.of(), false, false, null);
     return VmRecord.of(UUID.randomUUID(), vm, List.of("main", "logs"), H1)
         .with(new Settings(RestartSetting.POOL, order))
         .with(run);
@@ -124,8 +124,10 @@ class RestartRulesTest {
       now += StartAttempts.RETRY.toNanos();
     }
     assertThat(attempts.isExhausted()).isTrue();
+    assertThat(attempts.isJustExhausted()).isTrue();
 
     attempts.add(now);
+    assertThat(attempts.isJustExhausted()).isFalse();
     assertThat(attempts.isDue(now + StartAttempts.RETRY.toNanos())).isFalse();
     assertThat(attempts.isDue(now + StartAttempts.SLOW_RETRY.toNanos())).isTrue();
     assertThat(attempts.running(now + StartAttempts.STABLE.toNanos())).isTrue();

@@ -53,7 +53,7 @@ final class VmBed implements AutoCloseable {
         node.join(host(1), false);
       }
     }
-    host(1).varve().pools().create(PoolSpec.virtual("p", root.resolve("pool")));
+    host(1).varve().pools().create(PoolSpec.virtual("p", pool()));
     SharedPools.of(host(1).varve()).share("p");
     ClusterBed.await(
         "all hosts report the pool",
@@ -67,6 +67,10 @@ final class VmBed implements AutoCloseable {
   /// Sets what `systemctl is-system-running` prints on all hosts.
   void setSystemState(String state) throws IOException {
     AtomicFile.of(root.resolve("bin/systemctl.state")).write(state + "\n");
+  }
+
+  Path pool() {
+    return root.resolve("pool");
   }
 
   Node host(int number) {

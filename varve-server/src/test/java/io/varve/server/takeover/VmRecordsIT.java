@@ -2,11 +2,14 @@
 package io.varve.server.takeover;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.audit.AuditOperations;
 import io.varve.api.audit.ReadAudit;
 import io.varve.api.cluster.ClusterOperations;
+import io.varve.api.cluster.LeaveCluster;
+import io.varve.api.cluster.RemoveMember;
 import io.varve.api.cluster.RestartSetting;
 import io.varve.api.cluster.SetVm;
 import io.varve.api.doctor.DoctorOperations;
@@ -18,15 +21,26 @@ import io.varve.api.hook.SetHook;
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
+import io.varve.api.host.TakeoverPlan;
+import io.varve.api.migration.BeginMaintenance;
+import io.varve.api.migration.EndMaintenance;
+import io.varve.api.migration.MigrateVm;
+import io.varve.api.migration.MigrationOperations;
+import io.varve.api.migration.ShowMaintenancePlan;
+import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.StopVm;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.file.AtomicFile;
+import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.failover.VmRecord;
+import io.varve.ops.json.ApiJson;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
@@ -221,6 +235,52 @@ class VmRecordsIT {
   }
 
   @Test
+  @Order(5)
+  void maintenanceMovesAVmThatIsOffAndNamesAnUnregisteredDomain() throws IOException {
+    bed.add(1, "idle");
+    bed.libvirt(1).define("stray", bed.createDisk(1, "stray"));
+    bed.await("idle", "is recorded", _ -> true);
+    assertThat(
+            bed.host(3)
+                .call(MigrationOperations.PLAN_MAINTENANCE, new ShowMaintenancePlan("h1", "h2"))
+                .vms())
+        .containsExactly(new TakeoverPlan.Vm("idle", null, "h2", true));
+
+    assertThatThrownBy(() ->
+            bed.host(3)
+                .call(MigrationOperations.BEGIN_MAINTENANCE, new BeginMaintenance("h1", "h2")))
+        .hasMessageContaining("1 of its VMs have moved, but: domain 'stray' uses a shared disk");
+
+    assertThat(bed.domains(2, "--all")).contains("idle");
+    ClusterBed.await("h1 removes its copy", () -> bed.domains(1, "--all").equals(List.of("stray")));
+    bed.host(3).call(MigrationOperations.END_MAINTENANCE, new EndMaintenance("h1"));
+    assertThatThrownBy(() -> bed.host(1).call(ClusterOperations.LEAVE, new LeaveCluster(false)))
+        .hasMessageContaining("the unregistered domain 'stray'");
+  }
+
+  @Test
+  @Order(6)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void aVmThatIsOffIsSnapshottedAndMovedWhileItsHostIsDown() throws IOException {
+    bed.stop(2);
+    assertThatThrownBy(
+            () -> bed.host(3).call(ClusterOperations.REMOVE, new RemoveMember("h2", false)))
+        .hasMessageContaining("still has VM 'idle'");
+
+    bed.host(1)
+        .command(
+            VmOperations.SNAPSHOT,
+            ApiJson.read("{\"vm\":\"idle\",\"name\":\"s\"}", SnapshotVm.class));
+    assertThat(bed.domains(1, "--all")).contains("idle");
+    bed.host(3).call(MigrationOperations.MIGRATE, new MigrateVm("idle", "h3"));
+
+    assertThat(bed.libvirt(3).virsh("dumpxml", "idle").ok().out())
+        .contains(bed.host(3).varve().disks().path(DiskAddress.parse("p/idle")).toString());
+    bed.host(2).start();
+    ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
+  }
+
+  @Test
   @Order(20)
   @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
   void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
@@ -231,7 +291,7 @@ class VmRecordsIT {
     bed.stop(1);
     store.delete("status/" + h1);
 
-    ClusterBed.await("the copies exist", () -> copies.vms(h3).size() == 2);
+    ClusterBed.await("the copies exist", () -> copies.vms(h3).size() == 3);
     assertThat(copies.vms(h3).getFirst().value().vm())
         .isEqualTo(bed.record("db").orElseThrow().vm());
 
@@ -288,11 +348,41 @@ class VmRecordsIT {
     bed.host(3).awaitSeeing(bed.host(1), false);
   }
 
+  /// `ClusterOutagesIT` starts a guest from such a copy, on hosts with their own libvirt folders.
   @Test
   @Order(30)
-  void aRecordEndsWithTheRegistrationOfItsVm() {
-    bed.host(3).call(VmOperations.REMOVE, new VmRequest("db"));
+  void uefiVariablesAreCopiedUntilTheVmIsRemovedAndAChangedCopyIsRefused(@TempDir Path folder)
+      throws IOException {
+    Path variables = Files.writeString(folder.resolve("vars.fd"), "first");
+    String xml =
+        """
+        <domain type='qemu'>
+          <name>uefi</name><memory unit='MiB'>64</memory><features><acpi/></features>
+          <os>
+            <type arch='x86_64' machine='pc'>hvm</type><nvram>%s</nvram>
+            <loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE.fd</loader>
+          </os>
+          <devices>
+            <disk type='file'><driver type='qcow2'/><source file='%s'/><target dev='vda'/></disk>
+          </devices>
+        </domain>
+        """
+            .formatted(variables, bed.createDisk(3, "uefi"));
+    bed.libvirt(3).virsh("define", Files.writeString(folder.resolve("xml"), xml).toString()).ok();
+    bed.register(3, "uefi");
+    FirmwareCopy first = bed.await("uefi", "is copied", each -> each.firmware() != null).firmware();
+    AtomicFile.of(variables).write("second");
+    VmRecord vm = bed.await("uefi", "is copied again", each -> !first.equals(each.firmware()));
+    Path copy = bed.pool().resolve("firmware/" + vm.id() + "-" + vm.firmware().digest());
+    assertThat(contents(copy)).endsWith("second");
 
-    ClusterBed.await("the record is deleted", () -> bed.record("db").isEmpty());
+    Files.writeString(copy, contents(copy).replace("second", "forged"));
+    assertThatThrownBy(() ->
+            Takeovers.of(bed.host(3).varve()).restoreFirmware(vm.id(), vm.vm(), vm.firmware()))
+        .hasMessageContaining("does not match its digest");
+
+    bed.host(3).call(VmOperations.REMOVE, new VmRequest("uefi"));
+    ClusterBed.await("the record is deleted", () -> bed.record("uefi").isEmpty());
+    assertThat(copy.getParent()).isEmptyDirectory();
   }
 }

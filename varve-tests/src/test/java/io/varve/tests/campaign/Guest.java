@@ -120,6 +120,20 @@ final class Guest {
     awaitWriting(on);
   }
 
+  /// Call it while the guest's host is off. Returns the last write that the guest has reported.
+  long forgetConsole() throws IOException {
+    long durable = lastNumber(host, "wrote");
+    Files.delete(console(host));
+    return durable;
+  }
+
+  /// The guest must boot on the same host, and find the write of [#forgetConsole].
+  void requireRebooted(long durable) throws IOException {
+    hosts.await("the guest to boot again", () -> lastNumber(host, "writing after") >= 0);
+    assertThat(lastNumber(host, "writing after")).isGreaterThanOrEqualTo(durable).isPositive();
+    awaitWriting(host);
+  }
+
   /// Waits until no other host has a domain.
   void awaitOnlyCopy() throws IOException {
     for (int other : Hosts.except(host)) {

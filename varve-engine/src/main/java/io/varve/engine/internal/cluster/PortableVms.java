@@ -23,6 +23,8 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.VmPower;
 import io.varve.engine.vm.DiskReference;
@@ -33,8 +35,13 @@ import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
+import io.varve.ffi.Fd;
+import io.varve.ffi.PageCache;
+import io.varve.image.storage.ImageUse;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -153,9 +160,6 @@ final class PortableVms {
       }
     }
     List<String> state = vm.files().stream().map(VmFile::name).toList();
-    if (state.stream().anyMatch(file -> !file.equals(UEFI_VARIABLES))) {
-      local.add("the state of its TPM is stored on its host");
-    }
     return disks.isEmpty()
         ? Optional.empty()
         : Optional.of(
@@ -167,6 +171,7 @@ final class PortableVms {
                 vm.served().stream().map(ServedDisk::name).toList(),
                 disks,
                 state.contains(UEFI_VARIABLES),
+                state.stream().anyMatch(file -> !file.equals(UEFI_VARIABLES)),
                 local.isEmpty() ? null : String.join("; ", local)));
   }
 
@@ -213,6 +218,14 @@ final class PortableVms {
     }
     disks(vm).forEach(owners::requireChangeable);
     requireNoNamesake(vm);
+    for (Resolver.Found disk : disks(vm)) {
+      requireNoForeignWriter(disk);
+      dropStalePages(disk);
+    }
+    return store(vm, List.of());
+  }
+
+  private List<VmCloneChange> store(PortableVm vm, List<VmFile> state) throws IOException {
     Map<String, Path> files = new TreeMap<>();
     vm.files()
         .forEach((device, id) -> {
@@ -221,9 +234,36 @@ final class PortableVms {
         });
     List<VmCloneChange> changes =
         VmConnector.factory(vm.address())
-            .define(new NewVm(vm.definition(), files, List.of(), true, true));
+            .define(new NewVm(vm.definition(), files, state, true, true));
     useOwnServer(vm);
     return changes;
+  }
+
+  /// A host whose server is down does not record that somebody has started its VM.
+  private void requireNoForeignWriter(Resolver.Found disk) throws IOException {
+    if (owners.of(disk).filter(DiskOwner::isExclusive).isEmpty()
+        && ImageUse.of(disk.site().file(Layers.active(context, disk.disk()))).written()) {
+      throw new BusyException(
+          ProblemCode.BUSY, "a process writes to disk '" + disk.address() + "'", "Stop it first.");
+    }
+  }
+
+  Optional<FirmwareCopy> saveFirmware(UUID id, PortableVm vm, @Nullable FirmwareCopy last)
+      throws IOException {
+    if (!vm.firmware() && !vm.tpm()) {
+      return Optional.empty();
+    }
+    List<VmFile> files;
+    try (Runner guest = connector.connectGuest(vm.name())) {
+      files = guest.vm().files();
+    }
+    return Optional.ofNullable(
+        new FirmwareCopies(context).save(disks(vm).getFirst(), id, files, last));
+  }
+
+  /// A separate step, because the driver replaces only the files of a domain that exists.
+  void restoreFirmware(UUID id, PortableVm vm, FirmwareCopy copy) throws IOException {
+    new FirmwareCopies(context).open(disks(vm).getFirst(), id, copy, files -> store(vm, files));
   }
 
   /// This host's server may have another socket directory than that of the old host.
@@ -259,7 +299,7 @@ final class PortableVms {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "this host has another VM named '" + vm.name() + "'",
-          "Run the takeover on another host.");
+          "Rename one of them.");
     }
   }
 
@@ -276,8 +316,50 @@ final class PortableVms {
     // Another host may have taken a snapshot while this one was down.
     for (Resolver.Found disk : disks(vm)) {
       definitions.catchUp(disk, null);
+      dropStalePages(disk);
     }
     VmConnector.factory(registry.require(vm.name()).guestAddress()).start();
+  }
+
+  /// QEMU may read through the page cache, which can be outdated after another host's writes.
+  void dropStalePages(Resolver.Found disk) throws IOException {
+    LayerRow top = Layers.active(context, disk.disk());
+    for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
+      try (Fd fd = Fd.open(disk.site().file(layer), 0)) {
+        PageCache.revalidate(fd, fd.stat());
+      } catch (NoSuchFileException _) {
+        // A merge has just deleted it. Opening the chain reports any other cause.
+      }
+    }
+  }
+
+  /// The unregistered domains of a hypervisor that have a disk of a shared pool.
+  List<String> unregistered(String hypervisor) throws IOException {
+    List<String> registered = registry.all().stream().map(VmRegistry.Entry::id).toList();
+    List<String> names = new ArrayList<>();
+    for (VmIdentity domain : VmConnector.identities(hypervisor)) {
+      String address = VmConnector.addressBeside(hypervisor, domain.id());
+      if (!registered.contains(domain.id()) && usesSharedDisk(address)) {
+        names.add(domain.name());
+      }
+    }
+    return names.stream().sorted().toList();
+  }
+
+  private boolean usesSharedDisk(String address) throws IOException {
+    try (Runner guest = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+      for (VmDisk disk : guest.vm().disks()) {
+        LayerRow layer = new OwnFiles(context).layer(disk.file());
+        if (layer != null && isShared(layer.disk())) {
+          return true;
+        }
+      }
+      return guest.vm().served().stream()
+          .flatMap(disk -> resolver.idOf(disk.name().replaceFirst("@.*", "")).stream())
+          .anyMatch(this::isShared);
+    } catch (VmGoneException _) {
+      return false;
+    }
   }
 
   boolean powerOff(String name) throws IOException {

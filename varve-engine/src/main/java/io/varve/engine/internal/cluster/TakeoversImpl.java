@@ -4,7 +4,6 @@ package io.varve.engine.internal.cluster;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.DiskSeizure;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.host.CephMount;
@@ -18,18 +17,15 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowType;
-import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
-import io.varve.ffi.Fd;
-import io.varve.ffi.PageCache;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -134,27 +130,18 @@ public final class TakeoversImpl implements Takeovers {
   @Override
   public boolean seize(DiskOwner owner, Runnable beforeCommit) {
     DiskSeizure seizure = new DiskSeizure(context, connector.writers().rows(), resolver);
-    return Problems.guard(() -> seizure.seize(owner, beforeCommit));
+    // Here and not in `recover`, which may fail, and which a repeated takeover leaves out.
+    Runnable complete =
+        () -> {
+          guarded(() -> vms.dropStalePages(resolver.again(owner.disk(), owner.address())));
+          beforeCommit.run();
+        };
+    return Problems.guard(() -> seizure.seize(owner, complete));
   }
 
   @Override
   public void recover(DiskAddress disk) {
-    operations.onDisk(
-        disk,
-        found -> {
-          LayerRow top = Layers.active(context, found.disk());
-          for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
-            dropStalePages(found.site().file(layer));
-          }
-          return true;
-        });
-  }
-
-  /// The restarted QEMU may read through the page cache, which it would not drop itself.
-  private static void dropStalePages(Path file) throws IOException {
-    try (Fd fd = Fd.open(file, 0)) {
-      PageCache.revalidate(fd, fd.stat());
-    }
+    operations.onDisk(disk, _ -> true);
   }
 
   @Override
@@ -203,6 +190,26 @@ public final class TakeoversImpl implements Takeovers {
   @Override
   public List<VmCloneChange> define(PortableVm vm) {
     return Problems.guard(() -> vms.define(vm));
+  }
+
+  @Override
+  public @Nullable FirmwareCopy saveFirmware(UUID id, PortableVm vm, @Nullable FirmwareCopy last) {
+    return Problems.guard(() -> vms.saveFirmware(id, vm, last)).orElse(null);
+  }
+
+  @Override
+  public void restoreFirmware(UUID id, PortableVm vm, FirmwareCopy copy) {
+    guarded(() -> vms.restoreFirmware(id, vm, copy));
+  }
+
+  @Override
+  public void deleteFirmware(UUID id, String pool) {
+    guarded(() -> new FirmwareCopies(context).delete(resolver.pool(pool), id));
+  }
+
+  @Override
+  public List<String> unregistered(String hypervisor) {
+    return Problems.guard(() -> vms.unregistered(hypervisor));
   }
 
   @Override

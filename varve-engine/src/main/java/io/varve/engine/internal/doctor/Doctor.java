@@ -55,6 +55,7 @@ public final class Doctor {
           StateFolder.NAME,
           PoolSite.INDEX,
           PoolSite.CHECKSUMS,
+          PoolSite.FIRMWARE,
           PoolSite.WORK,
           RenameMarkers.FOLDER,
           PoolSite.RECEIVING,

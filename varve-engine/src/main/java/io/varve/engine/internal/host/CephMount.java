@@ -4,9 +4,14 @@ package io.varve.engine.internal.host;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /// Finds the CephFS file system that contains a directory.
 public final class CephMount {
+  /// The kernel client's device since Linux 5.17: `USER@FSID.NAME=/PATH`.
+  private static final Pattern DEVICE = Pattern.compile("[^@=]+@[\\p{XDigit}-]*\\.([^=]+)=.*");
+
   private CephMount() {}
 
   /// Works while the file system hangs, so it does not follow symbolic links.
@@ -25,12 +30,18 @@ public final class CephMount {
     return mount.type().matches("ceph|fuse\\.ceph(-fuse)?");
   }
 
-  /// The target of `ceph tell` for its first metadata server; empty on another file system. Without
-  /// the file system's name in the mount options, it works only in a Ceph cluster that has one.
+  /// The target of `ceph tell` for its first metadata server; empty on another file system. If the
+  /// mount does not show the file system's name, it works only in a Ceph cluster that has one.
   public static Optional<String> metadataServer(Path directory) throws IOException {
     return Optional.ofNullable(Mount.of(directory))
         .filter(CephMount::isCeph)
-        .map(mount -> mount.options().getOrDefault("mds_namespace", ""))
-        .map(name -> name.isEmpty() ? "mds.0" : "mds." + name + ":0");
+        .map(CephMount::metadataServer);
+  }
+
+  static String metadataServer(Mount mount) {
+    Matcher device = DEVICE.matcher(mount.source());
+    String name =
+        device.matches() ? device.group(1) : mount.options().getOrDefault("mds_namespace", "");
+    return name.isEmpty() ? "mds.0" : "mds." + name + ":0";
   }
 }

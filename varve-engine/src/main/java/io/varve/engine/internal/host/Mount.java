@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// A mounted file system, as `/proc/self/mountinfo` lists it.
 ///
 /// @param options those of the file system; an option without a value maps to an empty string
-record Mount(Path point, String type, Map<String, String> options) {
+record Mount(Path point, String type, String source, Map<String, String> options) {
   private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
 
   /// The mount that contains a directory; null in a chroot that has no entry for its root.
@@ -45,7 +45,7 @@ record Mount(Path point, String type, Map<String, String> options) {
       String[] pair = option.split("=", 2);
       options.put(pair[0], pair.length == 2 ? pair[1] : "");
     }
-    return new Mount(Path.of(point(found)), fileSystem[0], options);
+    return new Mount(Path.of(point(found)), fileSystem[0], fileSystem[1], options);
   }
 
   private static String point(String line) {

@@ -27,6 +27,7 @@ public record PoolSite(PoolRow row) {
   public static final String LAYERS = "layers";
   public static final String INDEX = "index";
   public static final String CHECKSUMS = "checksums";
+  public static final String FIRMWARE = "firmware";
   public static final String WORK = "work";
   public static final String RECEIVING = "receiving";
 

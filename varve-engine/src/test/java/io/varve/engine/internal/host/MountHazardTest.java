@@ -35,7 +35,8 @@ class MountHazardTest {
         """;
 
     assertThat(Mount.find(table, Path.of("/srv/my pool/hidden")))
-        .isEqualTo(new Mount(Path.of("/srv/my pool"), "nfs4", Map.of("rw", "", "vers", "4.2")));
+        .isEqualTo(
+            new Mount(Path.of("/srv/my pool"), "nfs4", "h:/p", Map.of("rw", "", "vers", "4.2")));
     assertThat(Mount.find(table, Path.of("/srv/my pools")).type()).isEqualTo("ext4");
   }
 
