@@ -22,6 +22,9 @@ import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
 import io.varve.api.host.TakeoverPlan;
+import io.varve.api.metrics.Gauge;
+import io.varve.api.metrics.MetricsOperations;
+import io.varve.api.metrics.ReadMetrics;
 import io.varve.api.migration.BeginMaintenance;
 import io.varve.api.migration.EndMaintenance;
 import io.varve.api.migration.MigrateVm;
@@ -52,6 +55,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -148,6 +152,11 @@ class VmRecordsIT {
     bed.await("web", "is reported", vm -> vm.run().problem() != null);
     ClusterBed.await("db is restarted", () -> bed.domains(1).equals(List.of("db")));
     assertThat(findings()).singleElement().asString().contains("VM 'web' should run");
+    assertThat(bed.host(3).command(MetricsOperations.READ, new ReadMetrics()))
+        .filteredOn(gauge -> gauge.name().equals("varve_cluster_vm_failed"))
+        .flatExtracting(Gauge::samples)
+        .containsExactly(
+            new Gauge.Sample(Map.of("vm", "db"), 0), new Gauge.Sample(Map.of("vm", "web"), 1));
 
     bed.host(2).command(VmOperations.STOP, new StopVm("web", false, null));
     assertThat(findings()).isEmpty();

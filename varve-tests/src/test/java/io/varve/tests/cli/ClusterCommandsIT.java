@@ -89,6 +89,8 @@ class ClusterCommandsIT {
       String metrics = varve("h2", "", "metrics").ok().out();
       Path rules = Checkout.root().resolve("varve-dist/src/main/prometheus/varve.rules.yml");
       assertThat(Pattern.compile("varve_cluster_\\w+").matcher(Files.readString(rules)).results())
+          // It needs a VM; see VmRecordsIT.
+          .filteredOn(name -> !name.group().equals("varve_cluster_vm_failed"))
           .isNotEmpty()
           .allSatisfy(name -> assertThat(metrics).containsPattern("\n" + name.group() + "[ {]"));
 
