@@ -11,6 +11,7 @@ module io.varve.engine {
   exports io.varve.engine;
   exports io.varve.engine.catalog;
   exports io.varve.engine.file to
+      io.varve.backup,
       io.varve.cli,
       io.varve.ops,
       io.varve.server,
@@ -26,6 +27,7 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.replica to
+      io.varve.backup,
       io.varve.cli,
       io.varve.ops,
       io.varve.server;

@@ -78,5 +78,16 @@ public enum ProblemCode {
   NO_SERVER,
   /// A shared file system revoked this process's lock. The operation stopped without cleanup, and
   /// the lock's next holder completes it or rolls it back.
-  LOCK_LOST
+  LOCK_LOST,
+  /// The home has no such backup repository, or its location has none.
+  REPOSITORY_NOT_FOUND,
+  REPOSITORY_EXISTS,
+  /// The password opens no key of a repository.
+  WRONG_PASSWORD,
+  /// A repository's storage rejects the credentials, or denies the request.
+  ACCESS_DENIED,
+  /// The clocks of this host and of an object store differ.
+  WRONG_CLOCK,
+  /// Object Lock does not protect everything that a backup needs.
+  NOT_LOCKED
 }

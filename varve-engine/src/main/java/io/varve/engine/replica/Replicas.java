@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
+import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import java.io.Closeable;
@@ -50,6 +51,12 @@ public interface Replicas {
       @Nullable String sender,
       InputStream in,
       OutputStream out);
+
+  /// Like [Copies.Run#send], for a target outside any pool. Each VM becomes one backup.
+  ///
+  /// @param run shares its snapshots between all of its destinations
+  void backUp(
+      Copies.Run run, List<String> disks, String to, BackupTarget target, Copies.Listener listener);
 
   /// Copies disks into a pool as ordinary disks: every snapshot with its time and description, and
   /// the VM states. A new disk ends on its source's current snapshot. A fast clone stays one if its

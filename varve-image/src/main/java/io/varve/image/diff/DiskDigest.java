@@ -62,6 +62,29 @@ public final class DiskDigest {
     return new DiskDigest().read(disk, progress);
   }
 
+  /// Computes a digest from the pieces of a disk that hold data.
+  public static final class Incremental {
+    private final DiskDigest digest = new DiskDigest();
+    private final long size;
+
+    public Incremental(long size) {
+      this.size = size;
+    }
+
+    /// Adds the next piece. It starts at a multiple of [#LEAF], and ends at one or at the disk's
+    /// end. What the pieces skip is zero.
+    public void add(long start, ByteBuffer data) {
+      digest.addZeros(start / LEAF - digest.leaves);
+      int padded = Math.toIntExact(leavesOf(data.remaining()) * LEAF);
+      digest.addLeaves(ByteBuffer.allocate(padded).put(data.duplicate()), padded);
+    }
+
+    public byte[] finish() {
+      digest.addZeros(leavesOf(size) - digest.leaves);
+      return digest.finish(size, leavesOf(size));
+    }
+  }
+
   private byte[] read(Chain disk, Progress progress) throws IOException {
     long size = disk.size();
     long total = leavesOf(size);
@@ -111,7 +134,11 @@ public final class DiskDigest {
     while (piece.hasRemaining()) {
       piece.put((byte) 0);
     }
-    for (int at = 0; at < padded; at += LEAF) {
+    addLeaves(piece, padded);
+  }
+
+  private void addLeaves(ByteBuffer piece, int length) {
+    for (int at = 0; at < length; at += LEAF) {
       ByteBuffer leaf = piece.slice(at, LEAF);
       if (Zeros.only(leaf)) {
         add(zeros[0], 0);

@@ -20,6 +20,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.ReplicationLapse;
@@ -158,6 +159,12 @@ public final class CopiesImpl implements Copies, Replicas {
     return Problems.guard(() ->
         new TreeFetch(dependencies, services, source, dependencies.resolver().pool(pool))
             .run(names, memory));
+  }
+
+  @Override
+  public void backUp(
+      Run run, List<String> disks, String to, BackupTarget target, Listener listener) {
+    ((ReplicationRun) run).backUp(disks, to, target, listener);
   }
 
   @Override

@@ -63,7 +63,9 @@ final class LocalReader implements ReplicaReader {
     /// The storage snapshots that are readable, and the compute snapshots.
     READABLE,
     /// The listing fails if one is unreadable.
-    ALL
+    ALL,
+    /// Like [#READABLE]. Reading changes records their checksums, and any damage.
+    BACKUP
   }
 
   /// The contents of the last listing.
@@ -124,6 +126,15 @@ final class LocalReader implements ReplicaReader {
             disks.stream()
                 .map(dependencies.resolver()::disk)
                 .map(found -> new Source(found.address(), found, null, Scope.ALL))
+                .toList());
+  }
+
+  static LocalReader ofBackup(ReplicationDependencies dependencies, List<Resolver.Found> disks) {
+    return new LocalReader(
+        dependencies,
+        () ->
+            disks.stream()
+                .map(disk -> new Source(disk.address(), disk, null, Scope.BACKUP))
                 .toList());
   }
 
@@ -368,7 +379,7 @@ final class LocalReader implements ReplicaReader {
             dependencies,
             base == null ? null : address(base),
             address(snapshot),
-            false,
+            find(snapshot, Index::snapshots).disk.scope == Scope.BACKUP,
             (_, _) -> {}));
   }
 

@@ -23,6 +23,7 @@ import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.BackupTarget;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -94,6 +95,47 @@ final class ReplicationRun implements Copies.Run {
     if (!(connection instanceof Sender sender)) {
       throw new IllegalArgumentException("the connection does not come from Copies.connect");
     }
+    eachBatch(disks, to, listener, batch -> new GroupTransfer(sender, batch, as, to).run(listener));
+  }
+
+  /// See [io.varve.engine.replica.Replicas#backUp].
+  void backUp(List<String> disks, String to, BackupTarget target, Copies.Listener listener) {
+    eachBatch(
+        disks,
+        to,
+        listener,
+        batch -> {
+          try {
+            Problems.guard(() -> backUp(batch.group, to, target)).forEach(listener::sent);
+          } catch (CancelledException e) {
+            throw e;
+          } catch (VarveException e) {
+            batch.members.forEach(disk -> listener.failed(disk.address(), e));
+          }
+        });
+  }
+
+  private List<CopyOutcome> backUp(SourceGroup group, String to, BackupTarget target)
+      throws IOException {
+    GroupBackup backup = new GroupBackup(dependencies, services, group, to);
+    backup.prepare();
+    SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
+    String key = group.disks().getFirst().address();
+    SourceSnapshots.Selection selection = selections.get(key);
+    if (selection == null) {
+      selection = snapshots.select(policy(group), false, hooks);
+      selections.put(key, selection);
+    }
+    List<CopyOutcome> outcomes = backup.store(selection, snapshots, target);
+    VarveException noSnapshot = selection.failure();
+    if (noSnapshot != null) {
+      throw GroupTransfer.stale(noSnapshot);
+    }
+    return outcomes;
+  }
+
+  private void eachBatch(
+      List<String> disks, String to, Copies.Listener listener, Consumer<Batch> transfer) {
     Map<String, Resolver.Found> left = new LinkedHashMap<>();
     for (String disk : disks) {
       try {
@@ -124,9 +166,7 @@ final class ReplicationRun implements Copies.Run {
     }
     // The replica of a fast clone is cloned from that of its original.
     batches.sort(Comparator.comparingLong(batch -> cloneDepth(batch.members.getLast())));
-    for (Batch batch : batches) {
-      new GroupTransfer(sender, batch, as, to).run(listener);
-    }
+    batches.forEach(transfer);
 
     List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
     try {

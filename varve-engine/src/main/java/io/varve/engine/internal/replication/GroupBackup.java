@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.replication;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmView;
+/// Passes the selected snapshot of a [SourceGroup] to a [BackupTarget], and records the result as
+/// for a replica.
+///
+/// @param to the target's label in [ReplicationRow#destination]
+import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaDisk;
+import io.varve.engine.replica.ReplicaInventory;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaSnapshot;
+import io.varve.engine.replica.ReplicaState;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+record GroupBackup(
+    ReplicationDependencies dependencies, EngineServices services, SourceGroup group, String to) {
+  /// Refuses a part of a VM, which would displace complete backups. Call it before the snapshot is
+  /// selected.
+  void prepare() throws IOException {
+    VmView vm = group.vm();
+    long disks =
+        vm == null
+            ? 1
+            : vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().count();
+    if (vm != null && group.disks().size() < disks) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "a backup must have all disks of VM '%s'".formatted(vm.name()),
+          "Back up vm:%s instead.".formatted(vm.name()));
+    }
+    for (Resolver.Found disk : group.disks()) {
+      ClusterRow.requireQuorum(dependencies.context(), disk.site());
+      services.disks().finish(address(disk));
+    }
+  }
+
+  private static DiskAddress address(Resolver.Found disk) {
+    return DiskAddress.parseDisk(disk.address());
+  }
+
+  /// @return the outcome for each disk
+  List<CopyOutcome> store(
+      SourceSnapshots.Selection selection, SourceSnapshots snapshots, BackupTarget target)
+      throws IOException {
+    BackupTarget.Source source;
+    BackupTarget.Stored stored;
+    try (ReplicaReader reader = LocalReader.ofBackup(dependencies, group.disks())) {
+      source = source(reader, selection);
+      stored = target.store(source);
+    }
+    for (int i = 0; i < group.disks().size(); i++) {
+      record(group.disks().get(i), source.disks().get(i));
+    }
+    List<String> warnings = new ArrayList<>(group.leftOut());
+    warnings.addAll(selection.warnings());
+    warnings.addAll(stored.notes());
+    List<UUID> jobs = List.of();
+    try {
+      jobs = Problems.guard(() -> snapshots.deleteUnneeded(false));
+    } catch (VarveException e) {
+      warnings.add("old backup snapshots stay until the next run: " + e.reason());
+    }
+    List<CopyOutcome> outcomes = new ArrayList<>();
+    for (BackupTarget.Disk disk : source.disks()) {
+      String snapshot = disk.snapshot().name();
+      boolean first = outcomes.isEmpty();
+      outcomes.add(
+          new CopyOutcome(
+              disk.address(),
+              null,
+              null,
+              stored.isNew() ? List.of(snapshot) : List.of(),
+              stored.bytes().getOrDefault(disk.name(), 0L),
+              0,
+              first ? jobs : List.of(),
+              snapshot,
+              selection.upToDate(),
+              first ? warnings : List.of(),
+              null,
+              List.of()));
+    }
+    return outcomes;
+  }
+
+  private BackupTarget.Source source(ReplicaReader reader, SourceSnapshots.Selection selection)
+      throws IOException {
+    ReplicaInventory inventory = reader.list();
+    Map<UUID, BackupTarget.Disk> bySnapshot = new LinkedHashMap<>();
+    Set<String> names = new HashSet<>();
+    for (Resolver.Found disk : group.disks()) {
+      ReplicaDisk listed = inventory.disk(disk.address()).orElseThrow();
+      SnapshotView view = selection.snapshots().get(disk.address());
+      ReplicaSnapshot snapshot =
+          listed
+              .snapshot(view == null ? null : view.id())
+              .orElseThrow(() ->
+                  refusal(selection, disk.address() + " has no readable snapshot to back up"));
+      // Disks of different pools may have one name.
+      String name = AutomaticNames.free(disk.disk().name(), names::contains);
+      names.add(name);
+      bySnapshot.put(
+          snapshot.id(),
+          new BackupTarget.Disk(
+              name,
+              disk.address(),
+              disk.disk().id(),
+              GenerationRow.number(dependencies.context(), disk.disk()),
+              snapshot,
+              listed.snapshots()));
+    }
+    List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
+    VmView vm = group.vm();
+    if (vm == null) {
+      return new BackupTarget.Source(
+          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader);
+    }
+    return new BackupTarget.Source(
+        vm.name(),
+        new VmCatalog(dependencies.context()).id(vm.name()).orElse(disks.getFirst().id()),
+        state(vm, bySnapshot, selection),
+        disks,
+        reader);
+  }
+
+  /// The state of the VM snapshot that the selected snapshots form.
+  private ReplicaState state(
+      VmView vm, Map<UUID, BackupTarget.Disk> disks, SourceSnapshots.Selection selection)
+      throws IOException {
+    Map<UUID, SavedVmState> states =
+        StateIntake.bySnapshot(new VmStates(dependencies.context()).all());
+    for (UUID snapshot : disks.keySet()) {
+      SavedVmState state = states.get(snapshot);
+      if (state != null
+          && state.isOfWholeVm()
+          && state.record().disks().stream().allMatch(each -> disks.containsKey(each.snapshot()))) {
+        ReplicaState whole =
+            StateOffers.of(
+                state,
+                member ->
+                    new ReplicaState.Member(
+                        Objects.requireNonNull(disks.get(member.snapshot())).name(),
+                        member.snapshot(),
+                        member.device()));
+        return StateOffers.limited(whole, _ -> true, false);
+      }
+    }
+    throw refusal(
+        selection,
+        "the newest snapshot of VM '%s' is not one of the whole VM".formatted(vm.name()));
+  }
+
+  private VarveException refusal(SourceSnapshots.Selection selection, String reason) {
+    VarveException failure = selection.failure();
+    return failure != null
+        ? failure
+        : new RefusedException(
+            ProblemCode.SNAPSHOT_NOT_FOUND,
+            String.join(
+                "; ", Stream.concat(Stream.of(reason), selection.warnings().stream()).toList()),
+            "Take a snapshot, and schedule a VM instead of its disks.");
+  }
+
+  private void record(Resolver.Found found, BackupTarget.Disk disk) {
+    SourceHistory history = SourceHistory.of(services, address(found));
+    // A backup has no history, so other branches do not count as omitted.
+    List<UUID> others =
+        history.besides(history.find(disk.snapshot().id())).stream().map(SnapshotView::id).toList();
+    new ReplicationState(dependencies.context())
+        .replicated(found, to, disk.name(), disk.snapshot().id(), others, true, null);
+    dependencies.replicaHolds().update(address(found));
+  }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.replica;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+/// Stores snapshots outside any pool. The engine selects or takes them, holds them as the base of
+/// the next backup, and records the target like the destination of a replica.
+import org.jspecify.annotations.Nullable;
+
+public interface BackupTarget {
+  /// One atomic snapshot of a VM, or a snapshot of a disk without one.
+  ///
+  /// @param name of the VM or the disk
+  /// @param id the permanent id of the VM or the disk
+  /// @param state without memory; null for a disk. Its members have the names of `disks`
+  /// @param reader verifies checksums, and refuses known damage
+  record Source(
+      String name, UUID id, @Nullable ReplicaState state, List<Disk> disks, ReplicaReader reader) {}
+
+  /// @param name unique in its [Source]
+  /// @param address its name in [Source#reader]
+  /// @param generation see [ReplicaDisk#generation]
+  /// @param history all of its snapshots; any of them can be the base of the changes
+  record Disk(
+      String name,
+      String address,
+      UUID id,
+      long generation,
+      ReplicaSnapshot snapshot,
+      List<ReplicaSnapshot> history) {}
+
+  /// @param isNew false if the target already had this backup
+  /// @param bytes that were uploaded, by [Disk#name]
+  /// @param notes what else the target did, one sentence each
+  record Stored(boolean isNew, Map<String, Long> bytes, List<String> notes) {}
+
+  /// Returns when the backup is complete and durable.
+  Stored store(Source source) throws IOException;
+}
