@@ -31,6 +31,7 @@
     <module>varve-engine</module>
     <module>varve-catalog</module>
     <module>varve-vm</module>
+    <module>varve-backup</module>
     <module>varve-api</module>
     <module>varve-ops</module>
     <module>varve-server</module>
@@ -46,6 +47,7 @@
 
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.7</assertj.version>
+    <awssdk.version>2.59.7</awssdk.version>
     <bouncycastle.version>1.84</bouncycastle.version>
     <errorprone.version>2.52.0</errorprone.version>
     <googlejavaformat.version>2.0.0</googlejavaformat.version>
@@ -124,6 +126,11 @@
       <dependency>
         <groupId>io.varve</groupId>
         <artifactId>varve-vm</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.varve</groupId>
+        <artifactId>varve-backup</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -231,6 +238,31 @@
         <groupId>org.bouncycastle</groupId>
         <artifactId>bcpkix-jdk18on</artifactId>
         <version>${bouncycastle.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>s3</artifactId>
+        <version>${awssdk.version}</version>
+        <!-- Varve uses the JDK's HTTP client. -->
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>url-connection-client</artifactId>
+        <version>${awssdk.version}</version>
       </dependency>
       <dependency>
         <groupId>org.eclipse.jetty</groupId>

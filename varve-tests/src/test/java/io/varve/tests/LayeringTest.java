@@ -56,8 +56,9 @@ class LayeringTest {
           Map.entry("engine", Set.of("ffi", "image")),
           Map.entry("catalog", Set.of("image", "engine")),
           Map.entry("vm", Set.of("ffi", "image", "engine")),
+          Map.entry("backup", Set.of("image", "engine")),
           Map.entry("api", Set.of()),
-          Map.entry("ops", Set.of("ffi", "image", "nbd", "engine", "api")),
+          Map.entry("ops", Set.of("ffi", "image", "nbd", "engine", "backup", "api")),
           Map.entry("server", Set.of("ffi", "image", "nbd", "vhost", "engine", "api", "ops")),
           Map.entry("cli", Set.of("image", "img", "engine", "catalog", "api", "ops", "server")));
 
@@ -118,7 +119,7 @@ class LayeringTest {
   @ValueSource(
       strings = {
         "ffi", "image", "testkit", "nbd", "vhost", "img", "engine", "catalog", "vm", "api", "ops",
-        "server", "cli"
+        "server", "cli", "backup"
       })
   void eachModuleKnowsOnlyThoseBelow(String module) {
     String[] others =

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import java.time.Instant;
+/// A restic snapshot that Varve wrote.
+///
+/// @param id of its snapshot file, in hexadecimal
+/// @param time when it was written
+/// @param tree the id of its tree blob
+import java.util.Comparator;
+
+public record Backup(String id, Instant time, String tree, Manifest manifest) {
+  /// Oldest first, among the backups of one source.
+  public static final Comparator<Backup> ORDER =
+      Comparator.comparingLong((Backup each) -> each.manifest.sequence())
+          .thenComparing(Backup::time)
+          .thenComparing(Backup::id);
+
+  /// The eight digits that restic prints.
+  public String shortId() {
+    return id.substring(0, 8);
+  }
+
+  /// Such as `shop@monday`.
+  public String label() {
+    return manifest.name() + "@" + manifest.snapshot();
+  }
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.Blob;
+import io.varve.backup.restic.BlobIndex;
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.Tasks;
+import io.varve.backup.restic.Tree;
+import io.varve.engine.DamagedException;
+import io.varve.engine.model.Count;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/// Checks that backups can be restored. Each blob is read at most once. For one thread.
+
+public final class BackupCheck {
+  private static final int BATCH_BYTES = 8 << 20;
+  private static final int PARALLEL_BATCHES = 4;
+
+  /// @param backups the number that was checked
+  /// @param readBytes of chunks, as they are stored
+  /// @param problems one sentence each; empty if all is well
+  public record Result(int backups, long readBytes, List<String> problems) {}
+
+  private final ResticRepository repository;
+  private final Repository.Environment environment;
+  private final boolean readData;
+  private final List<String> problems = new ArrayList<>();
+  private final Set<Id> lostPacks = new LinkedHashSet<>();
+  private final BlobIndex index;
+  private final BlobReader blobs;
+  private final BlobIndex seen = new BlobIndex();
+
+  /// Why a blob that was read is unusable.
+  private final Map<Id, String> damaged = new HashMap<>();
+
+  private long readBytes;
+
+  /// List the backups first: a backup's index is written before its snapshot.
+  BackupCheck(ResticRepository repository, Repository.Environment environment, boolean readData) {
+    this.repository = repository;
+    this.environment = environment;
+    this.readData = readData;
+    this.index = repository.readIndexOfExistingPacks(lostPacks::add, problems::add);
+    this.blobs = new BlobReader(repository, index, _ -> {});
+  }
+
+  Result run(List<Backup> backups) {
+    for (Backup backup : backups) {
+      try {
+        check(backup);
+      } catch (DamagedException e) {
+        problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), e.reason()));
+      }
+    }
+    return new Result(backups.size(), readBytes, problems);
+  }
+
+  private void check(Backup backup) {
+    Tree tree = blobs.readTree(Id.parse(backup.tree()));
+    for (Manifest.Disk disk : backup.manifest().disks()) {
+      repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
+    }
+    new TreeMap<>(tree.files())
+        .forEach((name, file) -> {
+          if (readData) {
+            read(file);
+          }
+          int lost = 0;
+          String cause = null;
+          for (int i = 0; i < file.blobs(); i++) {
+            Id id = file.blob(i);
+            String problem = index.contains(id, false) ? damaged.get(id) : missing();
+            lost += problem == null ? 0 : 1;
+            cause = cause == null ? problem : cause;
+          }
+          if (cause != null) {
+            problems.add(
+                "%s (%s): %s has lost %s: %s"
+                    .formatted(
+                        backup.label(), backup.shortId(), name, Count.of(lost, "chunk"), cause));
+          }
+        });
+    environment.progress().progress("check", readBytes, 0);
+  }
+
+  private String missing() {
+    return lostPacks.isEmpty()
+        ? "an index file is missing"
+        : "pack "
+            + lostPacks.iterator().next()
+            + " is missing or truncated"
+            + (lostPacks.size() == 1 ? "" : ", and " + (lostPacks.size() - 1) + " more");
+  }
+
+  private void read(Tree.File file) {
+    Runnable progress = () -> environment.progress().progress("check", readBytes, 0);
+    try (Tasks<Map<Id, String>> tasks =
+        new Tasks<>("check", PARALLEL_BATCHES, PARALLEL_BATCHES, damaged::putAll, progress)) {
+      List<Id> batch = new ArrayList<>();
+      long size = 0;
+      for (int i = 0; i < file.blobs(); i++) {
+        List<Blob> places = index.find(file.blob(i), false);
+        if (!places.isEmpty() && !seen.contains(file.blob(i), false)) {
+          seen.add(places.getFirst());
+          batch.add(file.blob(i));
+          size += places.getFirst().size();
+          readBytes += places.getFirst().length();
+        }
+        if (size >= BATCH_BYTES || i == file.blobs() - 1) {
+          List<Id> ids = List.copyOf(batch);
+          tasks.submit(() -> damageIn(ids));
+          batch.clear();
+          size = 0;
+          progress.run();
+        }
+      }
+      tasks.finish();
+    }
+  }
+
+  private Map<Id, String> damageIn(List<Id> ids) {
+    Map<Id, String> found = new HashMap<>();
+    Set<Id> intact = blobs.readAvailable(ids).keySet();
+    for (Id id : ids) {
+      try {
+        if (!intact.contains(id)) {
+          blobs.read(id, false);
+        }
+      } catch (DamagedException e) {
+        found.put(id, e.reason());
+      }
+    }
+    return found;
+  }
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.Tasks;
+import io.varve.engine.DamagedException;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.replica.SnapshotChanges;
+import io.varve.engine.replica.SnapshotContent;
+import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.DiskDigest;
+import io.varve.image.storage.Zeros;
+/// One disk of a backup. Random reads go through a cache of chunks, and sequential ones read ahead.
+/// Thread-safe.
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+
+final class BackupContent implements SnapshotContent {
+  private static final int CACHE_BYTES = 64 << 20;
+  private static final int BATCH_BYTES = 4 << 20;
+  private static final int PARALLEL_BATCHES = 4;
+
+  private final ResticRepository repository;
+  private final BlobReader blobs;
+  private final ChunkList chunks;
+  private final String label;
+  private final LinkedHashMap<Id, byte[]> cache = new LinkedHashMap<>(16, 0.75f, true);
+
+  /// The chunk after the last ones that were fetched, and their number.
+  private int expected = -1;
+
+  private int readAhead = 1;
+
+  private interface ChunkSink {
+    void accept(int chunk, byte[] content) throws IOException;
+  }
+
+  BackupContent(ResticRepository repository, BlobReader blobs, ChunkList chunks, String label) {
+    this.repository = repository;
+    this.blobs = blobs;
+    this.chunks = chunks;
+    this.label = label;
+  }
+
+  @Override
+  public long size() {
+    return chunks.size();
+  }
+
+  private void requireInside(long offset, long length) {
+    if (offset < 0 || length < 0 || offset > size() - length) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "%d bytes at %d are outside the %d bytes of %s".formatted(length, offset, size(), label),
+          "");
+    }
+  }
+
+  @Override
+  public synchronized void read(long offset, ByteBuffer dst) {
+    requireInside(offset, dst.remaining());
+    for (long at = offset; dst.hasRemaining(); ) {
+      int chunk = chunks.chunkAt(at);
+      int start = (int) (at - chunks.start(chunk));
+      int length = Math.min(dst.remaining(), chunks.length(chunk) - start);
+      Id id = chunks.get(chunk);
+      if (id == null) {
+        Zeros.fill(dst.slice(dst.position(), length));
+        dst.position(dst.position() + length);
+      } else {
+        dst.put(cached(chunk, id), start, length);
+      }
+      at += length;
+    }
+  }
+
+  private int batchChunks() {
+    return Math.max(1, BATCH_BYTES / chunks.chunkSize());
+  }
+
+  private byte[] cached(int chunk, Id id) {
+    if (!cache.containsKey(id)) {
+      readAhead = chunk == expected ? Math.min(2 * readAhead, batchChunks()) : 1;
+      expected = Math.min(chunk + readAhead, chunks.count());
+      cache.putAll(blobs.readAvailable(ids(IntStream.range(chunk, expected).toArray())));
+    }
+    byte[] content = content(chunk, cache);
+    cache.put(id, content);
+    while (cache.size() > CACHE_BYTES / chunks.chunkSize()) {
+      cache.pollFirstEntry();
+    }
+    return content;
+  }
+
+  private List<Id> ids(int[] batch) {
+    return Arrays.stream(batch).mapToObj(chunks::get).filter(Objects::nonNull).toList();
+  }
+
+  /// Reads the chunk by itself unless it is among those that were fetched.
+  private byte[] content(int chunk, Map<Id, byte[]> fetched) {
+    Id id = Objects.requireNonNull(chunks.get(chunk));
+    try {
+      byte[] content = Objects.requireNonNullElseGet(fetched.get(id), () -> blobs.read(id, false));
+      if (content.length != chunks.length(chunk)) {
+        throw repository.damaged("blob " + id.abbreviated() + " has another length");
+      }
+      return content;
+    } catch (DamagedException e) {
+      throw new DamagedException(
+          e.code(),
+          "%d bytes at offset %d of %s are lost: %s"
+              .formatted(chunks.length(chunk), chunks.start(chunk), label, e.reason()),
+          e.cure(),
+          e);
+    }
+  }
+
+  private int[] dataChunks(int first) {
+    return IntStream.range(first, chunks.count())
+        .filter(each -> chunks.get(each) != null)
+        .toArray();
+  }
+
+  /// Passes the chunks with data to `sink` in order, and downloads ahead of it.
+  private void stream(int first, ChunkSink sink) throws IOException {
+    record Batch(int[] chunks, Map<Id, byte[]> fetched) {}
+    Tasks.Sink<Batch> deliver =
+        batch -> {
+          for (int chunk : batch.chunks) {
+            try {
+              sink.accept(chunk, content(chunk, batch.fetched));
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          }
+        };
+    int[] wanted = dataChunks(first);
+    try (Tasks<Batch> tasks =
+        new Tasks<>("download", PARALLEL_BATCHES, PARALLEL_BATCHES, deliver, () -> {})) {
+      for (int at = 0; at < wanted.length; at += batchChunks()) {
+        int[] batch = Arrays.copyOfRange(wanted, at, Math.min(wanted.length, at + batchChunks()));
+        tasks.submit(() -> new Batch(batch, blobs.readAvailable(ids(batch))));
+      }
+      tasks.finish();
+    } catch (UncheckedIOException e) {
+      throw Objects.requireNonNull(e.getCause());
+    }
+  }
+
+  @Override
+  public List<Extent> map(long offset, long length) {
+    requireInside(offset, length);
+    List<Extent> extents = new ArrayList<>();
+    for (long at = offset; at < offset + length; ) {
+      int chunk = chunks.chunkAt(at);
+      long end = Math.min(offset + length, chunks.start(chunk + 1));
+      if (chunks.get(chunk) != null) {
+        boolean adjacent =
+            !extents.isEmpty() && extents.getLast().offset() + extents.getLast().length() == at;
+        long start = adjacent ? extents.removeLast().offset() : at;
+        extents.add(new Extent(start, end - start));
+      }
+      at = end;
+    }
+    return extents;
+  }
+
+  @Override
+  public String digest() {
+    DiskDigest.Incremental digest = new DiskDigest.Incremental(size());
+    readAll((chunk, content) -> digest.add(chunks.start(chunk), ByteBuffer.wrap(content)));
+    return HexFormat.of().formatHex(digest.finish());
+  }
+
+  @Override
+  public void verify() {
+    readAll((_, _) -> {});
+  }
+
+  private void readAll(ChunkSink sink) {
+    try {
+      stream(0, sink);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /// Fails if a chunk is in no index. Reads no data.
+  private void requireIndexed() {
+    for (int chunk : dataChunks(0)) {
+      if (!blobs.isIndexed(Objects.requireNonNull(chunks.get(chunk)))) {
+        content(chunk, Map.of());
+      }
+    }
+  }
+
+  /// The whole disk.
+  SnapshotChanges changes(String fingerprint) {
+    requireIndexed();
+    long dataBytes = Arrays.stream(dataChunks(0)).mapToLong(chunks::length).sum();
+    return new SnapshotChanges() {
+      @Override
+      public Summary summary() {
+        return new Summary(size(), 0, dataBytes, fingerprint);
+      }
+
+      @Override
+      public void transfer(long from, DiffReader.Receiver sink) throws IOException {
+        stream(
+            chunks.chunkAt(from),
+            (chunk, content) -> {
+              int skip = Math.clamp(from - chunks.start(chunk), 0, content.length);
+              if (skip < content.length) {
+                sink.data(
+                    chunks.start(chunk) + skip,
+                    ByteBuffer.wrap(content).slice(skip, content.length - skip));
+              }
+            });
+      }
+
+      @Override
+      public void close() {}
+    };
+  }
+
+  @Override
+  public synchronized void close() {
+    cache.clear();
+  }
+}

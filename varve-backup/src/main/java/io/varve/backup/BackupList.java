@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Json;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.Tree;
+import io.varve.engine.DamagedException;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+/// The backups of a repository. The snapshots of other programs are left out.
+///
+/// @param backups by name, and then oldest first
+/// @param damage a message for each snapshot file that cannot be read
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+public record BackupList(List<Backup> backups, List<String> damage) {
+  private static final String TAG = "varve";
+
+  static BackupList read(ResticRepository repository, BlobReader blobs) {
+    List<Backup> backups = new ArrayList<>();
+    List<String> damage = new ArrayList<>();
+    repository.readAll(
+        ResticRepository.SNAPSHOTS,
+        repository.list(ResticRepository.SNAPSHOTS),
+        (id, file) -> {
+          JsonNode json = Json.MAPPER.readTree(file);
+          if (json.path("tags").valueStream().anyMatch(tag -> TAG.equals(tag.stringValue(null)))) {
+            Id tree = Id.parse(Json.text(json, "tree"));
+            JsonNode manifest = json.has(TAG) ? json.path(TAG) : manifestIn(tree, blobs);
+            if (manifest != null) {
+              backups.add(
+                  new Backup(
+                      id.toString(),
+                      Json.time(json, "time"),
+                      tree.toString(),
+                      Manifest.decode(manifest)));
+            }
+          }
+        },
+        damage::add);
+    backups.sort(
+        Comparator.comparing((Backup each) -> each.manifest().name()).thenComparing(Backup.ORDER));
+    return new BackupList(backups, damage);
+  }
+
+  /// `restic tag` and `restic copy` drop the manifest from a snapshot file. Null if the snapshot
+  /// only has Varve's tag.
+  private static @Nullable JsonNode manifestIn(Id tree, BlobReader blobs) {
+    Tree.File file = blobs.readTree(tree).files().get(Manifest.FILE);
+    return file == null || file.blobs() != 1
+        ? null
+        : Json.MAPPER.readTree(blobs.read(file.blob(0), false));
+  }
+
+  /// Writes the snapshot file, which makes a backup visible.
+  static Backup publish(
+      ResticRepository repository, Manifest manifest, Id tree, Instant now, String host) {
+    ObjectNode json =
+        Json.object()
+            .put("time", now.toString())
+            .put("tree", tree.toString())
+            .put("hostname", host)
+            .put("username", "varve");
+    json.putArray("paths").add("/" + manifest.name());
+    json.putArray("tags")
+        .add(TAG)
+        .add((manifest.state() == null ? "disk:" : "vm:") + manifest.name());
+    json.set(TAG, manifest.encode());
+    Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
+    return new Backup(id.toString(), now, tree.toString(), manifest);
+  }
+
+  /// The backups of one VM or disk, oldest first.
+  public List<Backup> of(UUID source) {
+    return backups.stream()
+        .filter(each -> each.manifest().source().equals(source))
+        .sorted(Backup.ORDER)
+        .toList();
+  }
+
+  /// Like [#select], by the name of a disk.
+  public Backup selectDisk(String disk, String selector) {
+    List<Backup> having =
+        backups.stream()
+            .filter(
+                each -> each.manifest().disks().stream().anyMatch(own -> own.name().equals(disk)))
+            .toList();
+    if (having.isEmpty() && damage.isEmpty()) {
+      throw new NotFoundException(
+          ProblemCode.DISK_NOT_FOUND,
+          "the repository has no backup of a disk '" + disk + "'",
+          backups.stream()
+              .flatMap(each -> each.manifest().disks().stream())
+              .map(Manifest.Disk::name)
+              .distinct()
+              .collect(Collectors.joining(", ", "Name one of: ", ".")));
+    }
+    return select(disk, having, selector);
+  }
+
+  /// Selects one backup.
+  ///
+  /// @param name of a VM or a disk
+  /// @param selector the name of a snapshot, or at least eight digits of a backup's id; null for
+  ///   the newest
+  public Backup select(String name, @Nullable String selector) {
+    return select(
+        name,
+        backups.stream().filter(each -> each.manifest().name().equals(name)).toList(),
+        selector);
+  }
+
+  private Backup select(String name, List<Backup> named, @Nullable String selector) {
+    List<Backup> found =
+        named.stream()
+            .filter(each ->
+                selector == null
+                    || each.manifest().snapshot().equals(selector)
+                    || (selector.length() >= 8 && each.id().startsWith(selector)))
+            .toList();
+    if (!damage.isEmpty() && (selector == null || found.isEmpty())) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          damage.getFirst() + ", and may be the backup that you want",
+          "Name an intact one, from varve backup list.");
+    }
+    if (found.isEmpty()) {
+      throw new NotFoundException(
+          named.isEmpty() ? ProblemCode.VM_NOT_FOUND : ProblemCode.SNAPSHOT_NOT_FOUND,
+          "the repository has no backup of '%s%s'"
+              .formatted(name, selector == null ? "" : "@" + selector),
+          "List its backups with varve backup list.");
+    }
+    Map<UUID, Backup> newest = new LinkedHashMap<>();
+    for (Backup each : found) {
+      Manifest manifest = each.manifest();
+      newest.put(
+          selector == null ? manifest.source() : manifest.disks().getFirst().snapshot().origin(),
+          each);
+    }
+    if (newest.size() > 1) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          selector == null
+              ? "the repository has backups of different VMs or disks named '%s'".formatted(name)
+              : "'%s@%s' fits several backups".formatted(name, selector),
+          newest.values().stream()
+              .map(each -> "%s@%s (of %s)".formatted(name, each.shortId(), each.manifest().taken()))
+              .collect(Collectors.joining(", ", "Name one of: ", ".")));
+    }
+    return found.getLast();
+  }
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.Tree;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
+import io.varve.engine.replica.ReplicaDisk;
+import io.varve.engine.replica.ReplicaInventory;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.SnapshotChanges;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+/// Presents backups as replicas whose snapshots have no parents.
+import org.jspecify.annotations.Nullable;
+
+final class BackupReader implements ReplicaReader {
+  private final ResticRepository repository;
+  private final BlobReader blobs;
+  private final List<Backup> newestFirst;
+  private final Runnable closer;
+
+  /// The last tree that was read, and its id.
+  private Map<String, Tree> tree = Map.of();
+
+  BackupReader(
+      ResticRepository repository, BlobReader blobs, List<Backup> backups, Runnable closer) {
+    this.repository = repository;
+    this.blobs = blobs;
+    this.newestFirst = backups.stream().sorted(Backup.ORDER.reversed()).toList();
+    this.closer = closer;
+  }
+
+  @Override
+  public ReplicaInventory list() {
+    Map<UUID, ReplicaDisk> disks = new LinkedHashMap<>();
+    Map<UUID, ReplicaState> states = new LinkedHashMap<>();
+    Set<UUID> listed = new HashSet<>();
+    for (Backup backup : newestFirst) {
+      Manifest manifest = backup.manifest();
+      ReplicaState state = manifest.state();
+      for (Manifest.Disk disk : manifest.disks()) {
+        ReplicaDisk replica =
+            disks.computeIfAbsent(
+                disk.id(),
+                id ->
+                    new ReplicaDisk(
+                        disk.name(),
+                        id,
+                        state == null ? null : manifest.name(),
+                        disk.snapshot().id(),
+                        new ArrayList<>(),
+                        List.of(),
+                        state == null ? null : manifest.source(),
+                        List.of(),
+                        disk.generation()));
+        if (listed.add(disk.snapshot().id())) {
+          replica.snapshots().addFirst(disk.snapshot());
+        }
+      }
+      if (state != null) {
+        states.putIfAbsent(state.id(), state);
+      }
+    }
+    return new ReplicaInventory(
+        List.copyOf(disks.values()), List.copyOf(states.values()).reversed());
+  }
+
+  private synchronized Tree tree(Backup backup) {
+    Tree found = tree.get(backup.tree());
+    if (found == null) {
+      found = blobs.readTree(Id.parse(backup.tree()));
+      tree = Map.of(backup.tree(), found);
+    }
+    return found;
+  }
+
+  @Override
+  public void copyFile(UUID state, String file, OutputStream out) {
+    for (Backup backup : newestFirst) {
+      ReplicaState stored = backup.manifest().state();
+      Long size = stored == null || !stored.id().equals(state) ? null : stored.files().get(file);
+      if (size != null) {
+        copy(backup, file, size, out);
+        return;
+      }
+    }
+    throw new NotFoundException(
+        ProblemCode.FILE_NOT_FOUND, "the backup has no file '" + file + "'", "");
+  }
+
+  private void copy(Backup backup, String name, long size, OutputStream out) {
+    Tree.File file = tree(backup).files().get(name);
+    long copied = 0;
+    for (int i = 0; file != null && i < file.blobs() && copied <= size; i++) {
+      byte[] content = blobs.read(file.blob(i), false);
+      copied += content.length;
+      try {
+        out.write(content);
+      } catch (IOException e) {
+        throw new StoreException(
+            ProblemCode.IO_ERROR, "cannot store %s: %s".formatted(name, e.getMessage()), "", e);
+      }
+    }
+    if (file == null || copied != size) {
+      throw repository.damaged(
+          "%s of %s is missing or has another size".formatted(name, backup.label()));
+    }
+  }
+
+  @Override
+  public BackupContent open(String disk, UUID snapshot) {
+    for (Backup backup : newestFirst) {
+      for (Manifest.Disk stored : backup.manifest().disks()) {
+        if (stored.snapshot().id().equals(snapshot)) {
+          Tree files = tree(backup);
+          return new BackupContent(
+              repository,
+              blobs,
+              repository.parse(backup.label(), () -> ChunkList.of(stored, files)),
+              stored.name() + "@" + stored.snapshot().name());
+        }
+      }
+    }
+    throw new NotFoundException(
+        ProblemCode.SNAPSHOT_NOT_FOUND, "no backup has the snapshot " + snapshot, "");
+  }
+
+  /// Always the whole snapshot, which replaces all content of any base.
+  @Override
+  public SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot) {
+    return open(disk, snapshot).changes("backup " + snapshot);
+  }
+
+  @Override
+  public void close() {
+    closer.run();
+  }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.BlobIndex;
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.BlobWriter;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Json;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.SharedLock;
+import io.varve.backup.restic.Tree;
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.Keep;
+import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaSnapshot;
+import io.varve.engine.replica.ReplicaState;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+/// Writes one backup: packs, then indexes, then the snapshot file. A failure at any point leaves no
+/// backup, and a repository that `restic check` accepts. For one thread.
+import org.jspecify.annotations.Nullable;
+
+final class BackupWriter {
+  private static final int FILE_BLOB = 1 << 20;
+
+  private final ResticRepository repository;
+  private final Repository.Environment environment;
+  private final BackupTarget.Source source;
+  private final Map<String, Long> bytes = new HashMap<>();
+  private long done;
+  private long total;
+
+  /// The backups that are bases of the source's disks, by [BackupTarget.Disk#name].
+  private final Map<String, Earlier> bases = new HashMap<>();
+
+  /// @param snapshot its id at the source
+  private record Earlier(Backup backup, Manifest.Disk disk, UUID snapshot) {}
+
+  /// @param history the source's backups, oldest first
+  BackupWriter(
+      ResticRepository repository,
+      Repository.Environment environment,
+      BackupTarget.Source source,
+      List<Backup> history) {
+    this.repository = repository;
+    this.environment = environment;
+    this.source = source;
+    for (BackupTarget.Disk disk : source.disks()) {
+      Map<UUID, ReplicaSnapshot> own = new HashMap<>();
+      disk.history().forEach(each -> own.put(each.origin(), each));
+      for (Backup backup : history) {
+        for (Manifest.Disk stored : backup.manifest().disks()) {
+          ReplicaSnapshot same = own.get(stored.snapshot().origin());
+          if (same != null
+              && same.created().equals(stored.snapshot().created())
+              && same.size() == stored.snapshot().size()
+              && ChunkList.fits(disk.snapshot().size(), stored.chunkSize())) {
+            bases.put(disk.name(), new Earlier(backup, stored, same.id()));
+          }
+        }
+      }
+    }
+  }
+
+  Manifest manifest(long sequence, @Nullable Keep keep) {
+    List<Manifest.Disk> disks = new ArrayList<>();
+    for (BackupTarget.Disk disk : source.disks()) {
+      Earlier base = bases.get(disk.name());
+      ReplicaSnapshot own = disk.snapshot();
+      disks.add(
+          new Manifest.Disk(
+              disk.name(),
+              Manifest.fileOf(disk.name(), source.state()),
+              disk.id(),
+              disk.generation(),
+              base == null ? ChunkList.chunkSizeFor(own.size()) : base.disk.chunkSize(),
+              Manifest.portable(
+                  own.id(),
+                  own.origin(),
+                  own.name(),
+                  own.created(),
+                  own.size(),
+                  own.description())));
+    }
+    Manifest manifest =
+        new Manifest(source.name(), source.id(), sequence, keep, disks, source.state());
+    try {
+      // A backup that could not be listed must not be written.
+      return Manifest.decode(manifest.encode());
+    } catch (IllegalArgumentException e) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "%s@%s cannot be backed up: %s"
+              .formatted(source.name(), manifest.snapshot(), e.getMessage()),
+          "Take another snapshot.",
+          e);
+    }
+  }
+
+  /// The bytes that were uploaded, by [BackupTarget.Disk#name].
+  Map<String, Long> bytes() {
+    return bytes;
+  }
+
+  /// Stores and indexes everything that the backup's tree refers to, and returns the tree's id.
+  Id upload(Manifest manifest, SharedLock lock) throws IOException {
+    Set<Id> lost = new HashSet<>();
+    BlobIndex index = repository.readIndexOfExistingPacks(lost::add, environment.warnings());
+    if (!lost.isEmpty()) {
+      environment
+          .warnings()
+          .accept(
+              "%s has lost %s, so older backups may be incomplete; this one does not use them"
+                  .formatted(repository.location(), Count.of(lost.size(), "pack")));
+    }
+    try (BlobWriter writer = new BlobWriter(repository, index, lock, () -> report(done, total))) {
+      try {
+        return writer.finish(tree(manifest, index, writer).encode(manifest.taken()));
+      } catch (IOException | RuntimeException e) {
+        try {
+          // The retry then skips the packs that have arrived.
+          writer.writeIndex();
+        } catch (RuntimeException again) {
+          e.addSuppressed(again);
+        }
+        throw e;
+      }
+    }
+  }
+
+  private void report(long doneBytes, long totalBytes) {
+    done = doneBytes;
+    total = totalBytes;
+    environment.progress().progress("backup", done, total);
+  }
+
+  private Tree tree(Manifest manifest, BlobIndex index, BlobWriter writer) throws IOException {
+    Map<String, Tree.File> files = new HashMap<>();
+    BlobReader blobs = new BlobReader(repository, index, environment.warnings());
+    Map<String, Tree> trees = new HashMap<>();
+    Map<Integer, Id> zeros = new HashMap<>();
+    for (int i = 0; i < source.disks().size(); i++) {
+      BackupTarget.Disk disk = source.disks().get(i);
+      Manifest.Disk stored = manifest.disks().get(i);
+      long before = writer.storedBytes();
+      DiskUpload.Base base = base(disk, blobs, trees);
+      ChunkList chunks =
+          DiskUpload.run(
+              source.reader(), disk, stored.chunkSize(), base, index, writer, this::report);
+      files.put(
+          stored.file(),
+          chunks.toFile(
+              length -> zeros.computeIfAbsent(length, _ -> add(writer, new byte[length]))));
+      bytes.put(disk.name(), writer.storedBytes() - before);
+    }
+    ReplicaState state = source.state();
+    if (state != null) {
+      for (String name : state.files().keySet()) {
+        ByteArrayOutputStream content = new ByteArrayOutputStream();
+        source.reader().copyFile(state.id(), name, content);
+        files.put(name, file(writer, content.toByteArray(), FILE_BLOB));
+      }
+    }
+    byte[] json = Json.bytes(manifest.encode());
+    files.put(Manifest.FILE, file(writer, json, json.length));
+    if (files.size() != 1 + source.disks().size() + (state == null ? 0 : state.files().size())) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "two disks of '%s' would have the same file name in the backup".formatted(source.name()),
+          "Give their devices distinct names.");
+    }
+    return new Tree(files);
+  }
+
+  /// Null without an intact earlier backup.
+  private DiskUpload.@Nullable Base base(
+      BackupTarget.Disk disk, BlobReader blobs, Map<String, Tree> trees) {
+    Earlier earlier = bases.get(disk.name());
+    if (earlier == null) {
+      return null;
+    }
+    try {
+      Tree tree = trees.computeIfAbsent(earlier.backup.tree(), id -> blobs.readTree(Id.parse(id)));
+      return new DiskUpload.Base(
+          earlier.snapshot,
+          repository.parse(earlier.backup.label(), () -> ChunkList.of(earlier.disk, tree)));
+    } catch (DamagedException e) {
+      environment.warnings().accept(e.reason() + "; reading all of " + disk.address());
+      return null;
+    }
+  }
+
+  private static Id add(BlobWriter writer, byte[] content) {
+    writer.add(content, _ -> {});
+    return Id.of(content);
+  }
+
+  private static Tree.File file(BlobWriter writer, byte[] content, int blobSize) {
+    Tree.FileBuilder file = new Tree.FileBuilder();
+    for (int at = 0; at < content.length; at += blobSize) {
+      int end = Math.min(content.length, at + blobSize);
+      file.add(add(writer, Arrays.copyOfRange(content, at, end)));
+    }
+    return file.build(content.length);
+  }
+}

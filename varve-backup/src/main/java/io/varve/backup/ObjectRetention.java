@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Tasks;
+import io.varve.backup.store.ObjectStore;
+import io.varve.backup.store.S3Store;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.file.AtomicFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+/// Keeps the current version of every object under Object Lock, except restic's lock files.
+///
+/// Listings omit retention dates, so a ledger records them. It is only a cache: a date in it is
+/// never later than the real one. Its first line is the earliest date, and each further line has
+/// the key, the date and the version of an object.
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+final class ObjectRetention {
+  /// Each extension costs a request for each pack, so it adds a third of the period, up to this.
+  private static final Duration LONGEST_STEP = Duration.ofDays(10);
+
+  private static final List<String> PREFIXES =
+      List.of("config", "keys/", "snapshots/", "index/", "data/");
+  private static final int PARALLEL_REQUESTS = 8;
+
+  private final S3Store bucket;
+  private final Path ledger;
+  private final Duration period;
+  private final Repository.Environment environment;
+
+  private record Entry(String key, Instant until, String version) {}
+
+  ObjectRetention(
+      S3Store bucket, Path ledger, Duration period, Repository.Environment environment) {
+    this.bucket = bucket;
+    this.ledger = ledger;
+    this.period = period;
+    this.environment = environment;
+  }
+
+  /// The date for an object that is written or extended now.
+  Instant nextDate() {
+    Duration step = Collections.min(List.of(period.dividedBy(3), LONGEST_STEP));
+    return environment.clock().instant().plus(period).plus(step).truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /// The earliest date at the last extension; null if there was none.
+  static @Nullable Instant recordedDate(Path ledger) throws IOException {
+    try (Stream<String> lines = Files.lines(ledger, StandardCharsets.ISO_8859_1)) {
+      return Instant.parse(lines.findFirst().orElse(""));
+    } catch (NoSuchFileException | DateTimeParseException _) {
+      // The next extension writes it.
+      return null;
+    }
+  }
+
+  private Map<String, Entry> readLedger() throws IOException {
+    Map<String, Entry> entries = new HashMap<>();
+    if (recordedDate(ledger) != null) {
+      try (Stream<String> lines = Files.lines(ledger, StandardCharsets.ISO_8859_1)) {
+        lines
+            .skip(1)
+            .map(line -> line.split(" ", 3))
+            .forEach(words ->
+                entries.put(words[0], new Entry(words[0], Instant.parse(words[1]), words[2])));
+      } catch (DateTimeParseException | IndexOutOfBoundsException _) {
+        environment.warnings().accept(ledger + " is damaged, and is rebuilt");
+        entries.clear();
+      }
+    }
+    return entries;
+  }
+
+  private List<S3Store.Version> currentObjects() {
+    return PREFIXES.stream()
+        .flatMap(prefix -> bucket.versions(prefix).stream())
+        .filter(each -> each.latest() && !each.deleted())
+        .filter(each -> each.key().equals("config") || Id.ofKey(each.key()) != null)
+        .toList();
+  }
+
+  /// The keys of the objects that the server does not lock now. Changes nothing.
+  List<String> unlocked() {
+    Instant now = environment.clock().instant();
+    List<String> keys = new ArrayList<>();
+    try (Tasks<List<String>> tasks = tasks(keys::addAll)) {
+      for (S3Store.Version object : currentObjects()) {
+        tasks.submit(() -> {
+          Instant until = bucket.retention(object.key(), object.id());
+          return until != null && until.isAfter(now) ? List.of() : List.of(object.key());
+        });
+      }
+      tasks.finish();
+    }
+    return keys;
+  }
+
+  private <T> Tasks<T> tasks(Tasks.Sink<T> sink) {
+    return new Tasks<>(
+        "retention",
+        PARALLEL_REQUESTS,
+        4 * PARALLEL_REQUESTS,
+        sink,
+        () -> environment.progress().progress("lock", 0, 0));
+  }
+
+  /// Locks every object for at least the period, and returns the earliest date.
+  ///
+  /// @param losses returns the problems of the backups; called if a pack or an index is gone
+  /// @throws RefusedException if an object that a backup needs was deleted or overwritten. Its
+  ///   intact version is no longer extended
+  Instant extend(Supplier<List<String>> losses) throws IOException {
+    Map<String, Entry> known = readLedger();
+    Map<String, Entry> current = new TreeMap<>();
+    List<String> problems = new ArrayList<>();
+    Instant due = environment.clock().instant().plus(period);
+    Instant next = nextDate();
+    try (Tasks<Entry> tasks = tasks(entry -> current.put(entry.key, entry))) {
+      for (S3Store.Version object : currentObjects()) {
+        Entry entry = known.get(object.key());
+        boolean same = entry != null && entry.version.equals(object.id());
+        if (entry != null && same && !entry.until.isBefore(due)) {
+          current.put(entry.key, entry);
+        } else if (entry != null && !same && !isIntact(object)) {
+          problems.add(object.key() + " was overwritten");
+        } else {
+          tasks.submit(() -> extend(object, due, next));
+        }
+      }
+      tasks.finish();
+    }
+    if (current.keySet().stream().noneMatch(key -> key.startsWith("keys/"))) {
+      problems.add("all key files are gone");
+    }
+    if (problems.isEmpty()
+        && known.keySet().stream()
+            .anyMatch(key -> key.matches("(data|index)/.*") && !current.containsKey(key))) {
+      problems.addAll(losses.get());
+    }
+    if (!problems.isEmpty()) {
+      // The next extension must find the same loss.
+      known.forEach(current::putIfAbsent);
+    }
+    Instant earliest =
+        current.values().stream().map(Entry::until).min(Comparator.naturalOrder()).orElse(next);
+    StringBuilder text = new StringBuilder().append(earliest).append('\n');
+    current.forEach((key, entry) ->
+        text.append(String.join(" ", key, entry.until.toString(), entry.version)).append('\n'));
+    AtomicFile.createFolder(Objects.requireNonNull(ledger.getParent()));
+    AtomicFile.of(ledger).write(text.toString());
+    if (!problems.isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.NOT_LOCKED,
+          "objects that backups need were deleted or overwritten: " + problems.getFirst(),
+          "Their locked versions last until %s. Restore from them with --as-of TIME."
+              .formatted(earliest));
+    }
+    return earliest;
+  }
+
+  /// A retried upload also leaves a second version. Opening the repository has verified `config`.
+  private boolean isIntact(S3Store.Version object) {
+    Id name = Id.ofKey(object.key());
+    byte[] content = bucket.get(object.key(), object.id(), 0, ObjectStore.LARGEST_OBJECT);
+    return content != null && (name == null || name.equals(Id.of(content)));
+  }
+
+  /// Another host may have set a later date, which cannot be shortened.
+  private Entry extend(S3Store.Version object, Instant due, Instant next) {
+    Instant until = bucket.retention(object.key(), object.id());
+    if (until == null || until.isBefore(due)) {
+      bucket.retain(object.key(), object.id(), next);
+      until = next;
+    }
+    return new Entry(object.key(), until, object.id());
+  }
+}

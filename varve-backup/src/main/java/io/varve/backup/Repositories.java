@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.backup.restic.Json;
+import io.varve.backup.store.S3Credentials;
+import io.varve.backup.store.S3Location;
+import io.varve.backup.store.S3Store;
+import io.varve.engine.Names;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.file.RecordFolder;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+/// The repositories of a home: one file each in `repositories`, with mode 0600 because it contains
+/// the master key and the credentials. Reading them loads neither the AWS SDK nor a cipher.
+/// Thread-safe.
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+public final class Repositories {
+  private final RecordFolder folder;
+  private final Path caches;
+
+  /// @param id restic's id of the repository
+  /// @param masterKey in plain text
+  public record Entry(String name, String id, String masterKey, RepositorySettings settings) {
+    public Entry with(RepositorySettings changed) {
+      return new Entry(name, id, masterKey, changed);
+    }
+
+    @Override
+    public String toString() {
+      return name;
+    }
+  }
+
+  public Repositories(Path home) {
+    this.folder = new RecordFolder(home.resolve("repositories"), ".json");
+    this.caches = home.resolve("repository-cache");
+  }
+
+  public List<String> names() throws IOException {
+    return folder.names();
+  }
+
+  public boolean has(String name) {
+    return Names.isValid(name) && folder.has(name);
+  }
+
+  public Entry get(String name) throws IOException {
+    Path file = folder.file(Names.check("repository", name));
+    try {
+      return decode(name, Json.MAPPER.readTree(Files.readAllBytes(file)));
+    } catch (NoSuchFileException _) {
+      throw new NotFoundException(
+          ProblemCode.REPOSITORY_NOT_FOUND,
+          "this host has no repository '" + name + "'",
+          "List them with varve repo list, or add it with varve repo add.");
+    } catch (IllegalArgumentException | JacksonException _) {
+      // The parser's message may quote a secret.
+      throw new RefusedException(
+          ProblemCode.REPOSITORY_NOT_FOUND,
+          file + " is damaged",
+          "Delete that file, and add the repository again with varve repo add.");
+    }
+  }
+
+  public void put(Entry entry) throws IOException {
+    folder.write(Names.check("repository", entry.name), encode(entry).toPrettyString() + "\n");
+  }
+
+  /// Deletes the record and its cache, and nothing in the repository.
+  public void remove(Entry entry) throws IOException {
+    folder.delete(entry.name);
+    Path cache = cache(entry);
+    if (Files.exists(cache)) {
+      try (Stream<Path> files = Files.walk(cache)) {
+        for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+          Files.deleteIfExists(file);
+        }
+      }
+    }
+  }
+
+  Path cache(Entry entry) {
+    return caches.resolve(
+        RecordFolder.hashed(entry.name + " " + entry.id + " " + entry.settings.location()));
+  }
+
+  Path ledger(Entry entry) {
+    return cache(entry).resolve("retention");
+  }
+
+  /// The earliest end of an object's lock, as of the last extension; null if there was none.
+  public @Nullable Instant lockedUntil(Entry entry) throws IOException {
+    return entry.settings.lock() == null ? null : ObjectRetention.recordedDate(ledger(entry));
+  }
+
+  /// Why the last extension of the locks failed; null if it succeeded.
+  public @Nullable String lockProblem(Entry entry) throws IOException {
+    Path file = cache(entry).resolve("problem");
+    return Files.exists(file) ? new String(Files.readAllBytes(file), UTF_8) : null;
+  }
+
+  /// @param problem null after a success
+  public void recordLockProblem(Entry entry, @Nullable String problem) throws IOException {
+    RecordFolder cache = new RecordFolder(cache(entry), "");
+    if (problem == null) {
+      cache.delete("problem");
+    } else {
+      cache.write("problem", problem);
+    }
+  }
+
+  private static ObjectNode encode(Entry entry) {
+    RepositorySettings settings = entry.settings;
+    Duration lock = settings.lock();
+    ObjectNode json =
+        Json.object()
+            .put("location", settings.location())
+            .put("id", entry.id)
+            .put("masterKey", entry.masterKey)
+            .put("lockSeconds", lock == null ? 0 : lock.toSeconds())
+            .put("rate", settings.rate())
+            .put("asOf", Objects.toString(settings.asOf(), null));
+    S3Store.Settings s3 = settings.s3();
+    if (s3 != null) {
+      json.putObject("s3")
+          .put("region", s3.region())
+          .put("keyId", s3.credentials().keyId())
+          .put("secret", s3.credentials().secret())
+          .put("token", s3.credentials().token())
+          .put("certificates", s3.certificates());
+    }
+    return json;
+  }
+
+  private static Entry decode(String name, JsonNode json) {
+    String location = Json.text(json, "location");
+    JsonNode s3 = json.path("s3");
+    long lock = Json.number(json, "lockSeconds", Long.MAX_VALUE);
+    return new Entry(
+        name,
+        Json.text(json, "id"),
+        Json.text(json, "masterKey"),
+        new RepositorySettings(
+            location,
+            s3.isMissingNode()
+                ? null
+                : new S3Store.Settings(
+                    S3Location.parse(location),
+                    Json.text(s3, "region"),
+                    new S3Credentials(
+                        Json.text(s3, "keyId"),
+                        Json.text(s3, "secret"),
+                        Json.optionalText(s3, "token")),
+                    Json.optionalText(s3, "certificates")),
+            lock == 0 ? null : Duration.ofSeconds(lock),
+            Json.number(json, "rate", Long.MAX_VALUE),
+            json.hasNonNull("asOf") ? Json.time(json, "asOf") : null));
+  }
+}

@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.BlobReader;
+import io.varve.backup.restic.FileCache;
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Key;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.SharedLock;
+import io.varve.backup.store.DirectoryStore;
+import io.varve.backup.store.ObjectStore;
+import io.varve.backup.store.PointInTimeStore;
+import io.varve.backup.store.S3Store;
+import io.varve.backup.store.Throttle;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.ProgressListener;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.Keep;
+import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaReader;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneId;
+/// An open repository. For one thread, except for its [#reader]. Methods throw a
+/// [io.varve.engine.VarveException] that names the cause.
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+public final class Repository implements AutoCloseable {
+  /// @param host the kernel's host name
+  /// @param progress may throw to cancel
+  public record Environment(
+      InstantSource clock, String host, ProgressListener progress, Consumer<String> warnings) {}
+
+  /// @param created the repository did not exist
+  public record Added(Repositories.Entry entry, boolean created) {}
+
+  /// @param backup the new backup, or the newest one if that already had the same snapshot
+  /// @param expired the backups that the retention has deleted
+  public record Written(Backup backup, BackupTarget.Stored stored, List<Backup> expired) {}
+
+  /// Chooses the retention of a source's backups.
+  public interface Retention {
+    /// @param previous the source's newest backup; null if it has none
+    /// @return null to keep all
+    @Nullable Keep choose(@Nullable Backup previous);
+  }
+
+  private final Repositories home;
+  private final Repositories.Entry entry;
+  private final Environment environment;
+  private final Connection connection;
+  private final ResticRepository files;
+  private final BlobReader blobs;
+  private final @Nullable ObjectRetention retention;
+
+  /// @param bucket null for a directory
+  private record Connection(ObjectStore store, @Nullable S3Store bucket) {
+    static Connection to(RepositorySettings settings) {
+      Throttle throttle = settings.rate() == 0 ? Throttle.NONE : new RateLimit(settings.rate());
+      S3Store.Settings s3 = settings.s3();
+      if (s3 == null) {
+        return new Connection(new DirectoryStore(Path.of(settings.location()), throttle), null);
+      }
+      S3Store bucket = new S3Store(s3, throttle);
+      Instant asOf = settings.asOf();
+      return new Connection(asOf == null ? bucket : new PointInTimeStore(bucket, asOf), bucket);
+    }
+
+    void requireClock(InstantSource clock) {
+      if (bucket != null) {
+        bucket.requireClock(clock);
+      }
+    }
+  }
+
+  private Repository(
+      Repositories home, Repositories.Entry entry, Environment environment, Connection connection) {
+    this.home = home;
+    this.entry = entry;
+    this.environment = environment;
+    this.connection = connection;
+    RepositorySettings settings = entry.settings();
+    boolean present = settings.asOf() == null;
+    this.files = files(present ? home.cache(entry) : null);
+    this.blobs = new BlobReader(files, null, environment.warnings);
+    S3Store bucket = connection.bucket;
+    Duration lock = settings.lock();
+    this.retention =
+        bucket == null || lock == null || !present
+            ? null
+            : new ObjectRetention(bucket, home.ledger(entry), lock, environment);
+    files.readConfig();
+  }
+
+  private ResticRepository files(@Nullable Path cache) {
+    return new ResticRepository(
+        connection.store,
+        Key.decode(entry.masterKey()),
+        entry.settings().location(),
+        new FileCache(cache, environment.warnings));
+  }
+
+  public static Repository open(
+      Repositories home, Repositories.Entry entry, Environment environment) {
+    Connection connection = Connection.to(entry.settings());
+    try {
+      return new Repository(home, entry, environment, connection);
+    } catch (RuntimeException e) {
+      connection.store.close();
+      throw e;
+    }
+  }
+
+  /// Creates a repository or unlocks an existing one, after proving that the server enforces Object
+  /// Lock if the settings need it. The caller stores the entry.
+  ///
+  /// @param password null to use the key of `known`
+  /// @param known the entry that this one replaces; null for none
+  public static Added add(
+      String name,
+      RepositorySettings settings,
+      @Nullable String password,
+      Repositories.@Nullable Entry known,
+      Environment environment) {
+    Connection connection = Connection.to(settings);
+    try (ObjectStore store = connection.store) {
+      String location = settings.location();
+      if (settings.asOf() == null) {
+        connection.requireClock(environment.clock);
+        if (connection.bucket != null && settings.lock() != null) {
+          connection.bucket.proveObjectLock(environment.clock.instant());
+        }
+      }
+      if (store instanceof DirectoryStore directory && known == null) {
+        directory.prepare();
+      }
+      boolean create = !ResticRepository.exists(store);
+      if (create && (known != null || settings.asOf() != null)) {
+        throw new NotFoundException(
+            ProblemCode.REPOSITORY_NOT_FOUND,
+            location
+                + (settings.asOf() == null
+                    ? " has no repository"
+                    : " had no repository at " + settings.asOf()),
+            "Check the location. If objects were deleted, read an earlier state with --as-of"
+                + " TIME.");
+      }
+      Key key;
+      if (password == null) {
+        key = Key.decode(Objects.requireNonNull(known).masterKey());
+      } else if (create) {
+        key =
+            ResticRepository.create(
+                store, location, password, environment.host, environment.clock.instant());
+      } else {
+        key = ResticRepository.unlock(store, location, password);
+      }
+      FileCache none = new FileCache(null, environment.warnings);
+      String id = new ResticRepository(store, key, location, none).readConfig();
+      return new Added(new Repositories.Entry(name, id, key.encode(), settings), create);
+    }
+  }
+
+  public BackupList list() {
+    return BackupList.read(files, blobs);
+  }
+
+  /// Reads these backups, and takes over this repository: closing the reader closes it.
+  public ReplicaReader reader(List<Backup> backups) {
+    return new BackupReader(files, blobs, backups, this::close);
+  }
+
+  /// Takes restic's shared lock for a change.
+  private SharedLock lock() {
+    connection.requireClock(environment.clock);
+    return SharedLock.acquire(files, environment.clock, environment.host, environment.warnings);
+  }
+
+  /// Writes a backup unless the source's newest one has the same snapshot, locks it, and then
+  /// deletes the source's expired backups.
+  ///
+  /// @param repair also upload what that newest backup has lost, which costs reading the index
+  public Written write(BackupTarget.Source source, Retention rule, boolean repair, ZoneId zone)
+      throws IOException {
+    BackupList list = list();
+    list.damage().forEach(environment.warnings);
+    List<Backup> history = new ArrayList<>(list.of(source.id()));
+    Backup previous = history.isEmpty() ? null : history.getLast();
+    Keep keep = rule.choose(previous);
+    BackupWriter writer = new BackupWriter(files, environment, source, history);
+    long sequence = previous == null ? 0 : previous.manifest().sequence();
+    Manifest manifest = writer.manifest(sequence, keep);
+    boolean same = previous != null && previous.manifest().equals(manifest);
+    Backup backup;
+    List<Backup> expired = new ArrayList<>();
+    if (previous != null && same && !repair) {
+      return new Written(previous, new BackupTarget.Stored(false, Map.of(), List.of()), expired);
+    }
+    try (SharedLock lock = lock()) {
+      if (retention != null) {
+        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
+      }
+      manifest = manifest.withSequence(same ? sequence : sequence + 1);
+      Id tree = writer.upload(manifest, lock);
+      lock.confirm();
+      if (previous != null && previous.tree().equals(tree.toString())) {
+        backup = previous;
+      } else {
+        backup =
+            BackupList.publish(
+                files, manifest, tree, environment.clock.instant(), environment.host);
+        if (previous != null && snapshots(previous).equals(snapshots(backup))) {
+          // Only a name or the retention has changed.
+          files.delete(ResticRepository.SNAPSHOTS, Id.parse(history.removeLast().id()));
+        }
+        history.add(backup);
+      }
+      extendLocks();
+      if (keep != null) {
+        expired.addAll(
+            keep.past(history.reversed(), Backup::time, environment.clock.instant(), zone));
+        expired.remove(backup);
+        expired.forEach(each -> files.delete(ResticRepository.SNAPSHOTS, Id.parse(each.id())));
+      }
+    }
+    List<String> notes =
+        expired.stream().map(each -> "deleted the expired backup " + each.label()).toList();
+    return new Written(
+        backup, new BackupTarget.Stored(!backup.equals(previous), writer.bytes(), notes), expired);
+  }
+
+  private static List<UUID> snapshots(Backup backup) {
+    return backup.manifest().disks().stream().map(disk -> disk.snapshot().id()).toList();
+  }
+
+  /// Deletes a backup's snapshot file. Its data stays until `restic prune`.
+  public void delete(Backup backup) {
+    try (SharedLock _ = lock()) {
+      files.delete(ResticRepository.SNAPSHOTS, Id.parse(backup.id()));
+    }
+  }
+
+  /// Puts every object under Object Lock for at least the configured period.
+  ///
+  /// @return the earliest end of a lock; null if the repository has no such period
+  public @Nullable Instant extendLocks() throws IOException {
+    if (retention == null) {
+      return null;
+    }
+    connection.requireClock(environment.clock);
+    Instant until = retention.extend(() -> checkBackups(_ -> true, false).problems());
+    home.recordLockProblem(entry, null);
+    return until;
+  }
+
+  /// Checks that backups are complete, and that all objects are locked if they should be. It does
+  /// not use the cache.
+  ///
+  /// @param readData also download and verify every chunk
+  public BackupCheck.Result check(Predicate<Backup> selected, boolean readData) {
+    BackupCheck.Result result = checkBackups(selected, readData);
+    List<String> problems = new ArrayList<>(result.problems());
+    if (files.list("keys").isEmpty()) {
+      problems.add("all key files are gone, so no password opens the repository");
+    }
+    List<String> unlocked = retention == null ? List.of() : retention.unlocked();
+    if (!unlocked.isEmpty()) {
+      problems.add(
+          "Object Lock does not protect %s, such as %s; run: varve repo lock %s"
+              .formatted(Count.of(unlocked.size(), "object"), unlocked.getFirst(), entry.name()));
+    }
+    return new BackupCheck.Result(result.backups(), result.readBytes(), problems);
+  }
+
+  private BackupCheck.Result checkBackups(Predicate<Backup> selected, boolean readData) {
+    try (SharedLock _ = entry.settings().asOf() == null ? lock() : null) {
+      ResticRepository uncached = files(null);
+      BackupList list =
+          BackupList.read(uncached, new BlobReader(uncached, null, environment.warnings));
+      BackupCheck.Result result =
+          new BackupCheck(uncached, environment, readData)
+              .run(list.backups().stream().filter(selected).toList());
+      return new BackupCheck.Result(
+          result.backups(),
+          result.readBytes(),
+          Stream.concat(list.damage().stream(), result.problems().stream()).toList());
+    }
+  }
+
+  @Override
+  public void close() {
+    connection.store.close();
+  }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.store.S3Store;
+/// How this host reaches and uses a repository. The text form contains no secret.
+///
+/// @param location an absolute path, or an [S3Location]
+/// @param s3 null for a directory
+/// @param lock the least time for which objects stay under Object Lock; null for none
+/// @param rate the limit for uploads in bytes per second; 0 for none
+/// @param asOf read the bucket as it was then, and write nothing; null for the present
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import java.time.Duration;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+public record RepositorySettings(
+    String location,
+    S3Store.@Nullable Settings s3,
+    @Nullable Duration lock,
+    long rate,
+    @Nullable Instant asOf) {
+  /// Below this rate, uploads would time out.
+  public static final long LOWEST_RATE = 64 << 10;
+
+  public RepositorySettings {
+    if (s3 == null && (lock != null || asOf != null)) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "a directory has neither Object Lock nor earlier versions",
+          "Use --lock and --as-of only with an S3 bucket.");
+    }
+  }
+
+  /// @param changed null keeps the present value
+  public RepositorySettings withAsOf(@Nullable Instant changed) {
+    return changed == null ? this : new RepositorySettings(location, s3, lock, rate, changed);
+  }
+
+  public RepositorySettings withRate(long changed) {
+    return new RepositorySettings(location, s3, lock, changed, asOf);
+  }
+}

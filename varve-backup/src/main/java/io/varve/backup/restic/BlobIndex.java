@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.restic;
+
+import io.varve.backup.store.ObjectStore;
+/// The merged index files of a repository, in about 60 bytes for each blob. A blob may be in
+/// several packs. Thread-safe.
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+public final class BlobIndex {
+  private static final int FIELDS = 4;
+
+  private final List<Id> packs = new ArrayList<>();
+  private long[] ids = new long[4 * 1024];
+
+  /// For each blob: twice its pack's number plus 1 for a tree, offset, length and plain length.
+  private int[] fields = new int[FIELDS * 1024];
+
+  /// Open addressing; 1 plus the number of a blob, or 0.
+  private int[] slots = new int[4096];
+
+  private int count;
+
+  public synchronized void add(Blob blob) {
+    if (FIELDS * count == fields.length) {
+      ids = Arrays.copyOf(ids, 4 * (count + count / 2));
+      fields = Arrays.copyOf(fields, FIELDS * (count + count / 2));
+    }
+    if (packs.isEmpty() || !packs.getLast().equals(blob.pack())) {
+      packs.add(blob.pack());
+    }
+    blob.id().storeAt(ids, count);
+    fields[FIELDS * count] = 2 * (packs.size() - 1) + (blob.tree() ? 1 : 0);
+    fields[FIELDS * count + 1] = (int) blob.offset();
+    fields[FIELDS * count + 2] = blob.length();
+    fields[FIELDS * count + 3] = blob.plainLength();
+    if (2 * count >= slots.length) {
+      slots = new int[2 * slots.length];
+      for (int i = 0; i < count; i++) {
+        link(i);
+      }
+    }
+    link(count++);
+  }
+
+  private void link(int number) {
+    int slot = (int) ids[4 * number] & (slots.length - 1);
+    while (slots[slot] != 0) {
+      slot = (slot + 1) & (slots.length - 1);
+    }
+    slots[slot] = number + 1;
+  }
+
+  /// All places of a blob.
+  public synchronized List<Blob> find(Id id, boolean tree) {
+    List<Blob> found = new ArrayList<>(1);
+    for (int slot = (int) id.a() & (slots.length - 1);
+        slots[slot] != 0;
+        slot = (slot + 1) & (slots.length - 1)) {
+      int at = FIELDS * (slots[slot] - 1);
+      if (id.equals(Id.at(ids, slots[slot] - 1)) && ((fields[at] & 1) == 1) == tree) {
+        found.add(
+            new Blob(
+                id,
+                tree,
+                packs.get(fields[at] / 2),
+                Integer.toUnsignedLong(fields[at + 1]),
+                fields[at + 2],
+                fields[at + 3]));
+      }
+    }
+    return found;
+  }
+
+  public boolean contains(Id id, boolean tree) {
+    return !find(id, tree).isEmpty();
+  }
+
+  /// Encodes an index file.
+  ///
+  /// @param packs the blobs of each pack
+  static byte[] encode(List<List<Blob>> packs) {
+    ObjectNode file = Json.object();
+    ArrayNode list = file.putArray("packs");
+    for (List<Blob> blobs : packs) {
+      ArrayNode entries =
+          list.addObject().put("id", blobs.getFirst().pack().toString()).putArray("blobs");
+      for (Blob blob : blobs) {
+        ObjectNode entry =
+            entries
+                .addObject()
+                .put("id", blob.id().toString())
+                .put("type", blob.tree() ? "tree" : "data")
+                .put("offset", blob.offset())
+                .put("length", blob.length());
+        if (blob.plainLength() != 0) {
+          entry.put("uncompressed_length", blob.plainLength());
+        }
+      }
+    }
+    return Json.bytes(file);
+  }
+
+  /// Decodes an index file, one pack at a time.
+  static void decode(byte[] file, Consumer<Blob> blobs) {
+    try (JsonParser parser = Json.MAPPER.createParser(file)) {
+      parser.nextToken();
+      for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
+        if (field.equals("packs")) {
+          Json.forEach(parser, () -> decodePack(parser.readValueAsTree(), blobs));
+        } else {
+          parser.skipChildren();
+        }
+      }
+    }
+  }
+
+  private static void decodePack(JsonNode pack, Consumer<Blob> blobs) {
+    Id id = Id.parse(Json.text(pack, "id"));
+    for (JsonNode blob : pack.path("blobs")) {
+      blobs.accept(
+          new Blob(
+              Id.parse(Json.text(blob, "id")),
+              Json.text(blob, "type").equals("tree"),
+              id,
+              Json.number(blob, "offset", 0xffff_ffffL),
+              (int) Json.number(blob, "length", ObjectStore.LARGEST_OBJECT),
+              blob.has("uncompressed_length")
+                  ? (int) Json.number(blob, "uncompressed_length", ObjectStore.LARGEST_OBJECT)
+                  : 0));
+    }
+  }
+}

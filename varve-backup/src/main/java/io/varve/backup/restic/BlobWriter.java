@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.restic;
+
+import com.github.luben.zstd.Zstd;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// Deduplicates, compresses and encrypts blobs in parallel, and uploads them in packs. An index
+/// file follows every 256 MiB, so that a retry skips that data. For one thread.
+public final class BlobWriter implements AutoCloseable {
+  private static final int PACK_BYTES = 16 << 20;
+  private static final int PACK_BLOBS = 8192;
+  private static final long INDEX_BYTES = 256 << 20;
+
+  /// Keeps an index file below restic's limit of 8 MiB.
+  private static final int INDEX_BLOBS = 32_768;
+
+  private static final int UPLOADS = 2;
+
+  /// @param sealed null if the blob is already stored
+  private record Encoded(
+      Id id, boolean tree, byte @Nullable [] sealed, int plainLength, Consumer<Id> receiver) {}
+
+  private final ResticRepository repository;
+  private final BlobIndex index;
+  private final SharedLock lock;
+  private final Tasks<Encoded> encoders;
+  private final Tasks<List<Blob>> uploads;
+
+  /// The data blobs that are in a pack which is not uploaded yet.
+  private final Set<Id> inFlight = new HashSet<>();
+
+  private final List<List<Blob>> unindexed = new ArrayList<>();
+  private List<Encoded> pack = new ArrayList<>();
+  private int packBytes;
+  private long storedBytes;
+
+  /// @param index has the blobs that need no upload, and receives the new ones
+  /// @param heartbeat see [Tasks]
+  public BlobWriter(
+      ResticRepository repository, BlobIndex index, SharedLock lock, Runnable heartbeat) {
+    this.lock = lock;
+    this.repository = repository;
+    this.index = index;
+    int threads = Math.min(4, Runtime.getRuntime().availableProcessors());
+    this.encoders = new Tasks<>("backup", threads, 4 * threads, this::append, heartbeat);
+    this.uploads = new Tasks<>("upload", UPLOADS, UPLOADS, this::uploaded, heartbeat);
+  }
+
+  /// Adds a data blob, and takes ownership of the array.
+  ///
+  /// @param receiver gets its id in this thread, in the order of the calls, by the end of [#drain]
+  public void add(byte[] content, Consumer<Id> receiver) {
+    encoders.submit(() -> encode(content, false, receiver));
+  }
+
+  public void drain() {
+    encoders.finish();
+  }
+
+  /// The bytes that the blobs added so far take in new packs.
+  public long storedBytes() {
+    return storedBytes;
+  }
+
+  /// Adds the tree, and makes everything durable and indexed.
+  public Id finish(byte[] tree) {
+    drain();
+    // A pack has blobs of one type.
+    closePack();
+    Encoded encoded = encode(tree, true, _ -> {});
+    append(encoded);
+    closePack();
+    uploads.finish();
+    writeIndex();
+    return encoded.id;
+  }
+
+  private Encoded encode(byte[] content, boolean tree, Consumer<Id> receiver) {
+    Id id = Id.of(content);
+    if (index.contains(id, tree)) {
+      return new Encoded(id, tree, null, 0, receiver);
+    }
+    byte[] compressed = Zstd.compress(content, ResticRepository.COMPRESSION_LEVEL);
+    return compressed.length < content.length
+        ? new Encoded(id, tree, repository.key().seal(compressed), content.length, receiver)
+        : new Encoded(id, tree, repository.key().seal(content), 0, receiver);
+  }
+
+  private void append(Encoded blob) {
+    blob.receiver.accept(blob.id);
+    byte[] sealed = blob.sealed;
+    if (sealed == null
+        || index.contains(blob.id, blob.tree)
+        || (!blob.tree && !inFlight.add(blob.id))) {
+      return;
+    }
+    pack.add(blob);
+    packBytes += sealed.length;
+    storedBytes += sealed.length;
+    if (packBytes >= PACK_BYTES || pack.size() == PACK_BLOBS) {
+      closePack();
+    }
+  }
+
+  private void closePack() {
+    List<Encoded> blobs = pack;
+    int bytes = packBytes;
+    pack = new ArrayList<>();
+    packBytes = 0;
+    if (!blobs.isEmpty()) {
+      uploads.submit(() -> upload(blobs, bytes));
+    }
+  }
+
+  /// A pack is `blobs || sealed header || length of that header`.
+  private List<Blob> upload(List<Encoded> blobs, int bytes) {
+    ByteBuffer header =
+        ByteBuffer.allocate(blobs.size() * (9 + Id.LENGTH)).order(ByteOrder.LITTLE_ENDIAN);
+    for (Encoded blob : blobs) {
+      header.put((byte) ((blob.tree ? 1 : 0) | (blob.plainLength == 0 ? 0 : 2)));
+      header.putInt(Objects.requireNonNull(blob.sealed).length);
+      if (blob.plainLength != 0) {
+        header.putInt(blob.plainLength);
+      }
+      header.put(blob.id.bytes());
+    }
+    byte[] sealedHeader = repository.key().seal(Arrays.copyOf(header.array(), header.position()));
+    byte[] content = new byte[bytes + sealedHeader.length + Integer.BYTES];
+    ByteBuffer file = ByteBuffer.wrap(content).order(ByteOrder.LITTLE_ENDIAN);
+    blobs.forEach(blob -> file.put(Objects.requireNonNull(blob.sealed)));
+    file.put(sealedHeader).putInt(sealedHeader.length);
+    Id id = Id.of(content);
+    repository.store().put(ResticRepository.packKey(id), content);
+    List<Blob> entries = new ArrayList<>();
+    long offset = 0;
+    for (Encoded blob : blobs) {
+      int length = Objects.requireNonNull(blob.sealed).length;
+      entries.add(new Blob(blob.id, blob.tree, id, offset, length, blob.plainLength));
+      offset += length;
+    }
+    return entries;
+  }
+
+  private void uploaded(List<Blob> blobs) {
+    for (Blob blob : blobs) {
+      index.add(blob);
+      inFlight.remove(blob.id());
+    }
+    unindexed.add(blobs);
+    if (unindexed.stream().mapToLong(each -> each.getLast().end()).sum() >= INDEX_BYTES
+        || unindexed.stream().mapToInt(List::size).sum() >= INDEX_BLOBS) {
+      writeIndex();
+    }
+  }
+
+  /// Indexes the packs that are uploaded so far.
+  public void writeIndex() {
+    if (!unindexed.isEmpty()) {
+      // Without the lock, a prune may have deleted these packs.
+      lock.confirm();
+      repository.write(ResticRepository.INDEX, BlobIndex.encode(unindexed));
+      unindexed.clear();
+    }
+  }
+
+  @Override
+  public void close() {
+    encoders.close();
+    uploads.close();
+  }
+}

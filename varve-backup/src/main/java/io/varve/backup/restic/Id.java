@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.restic;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.regex.Pattern;
+/// The SHA-256 hash that names a blob or a file of the repository.
+import org.jspecify.annotations.Nullable;
+
+public record Id(long a, long b, long c, long d) {
+  public static final int LENGTH = 32;
+
+  private static final Pattern HEX = Pattern.compile("[0-9a-f]{64}");
+
+  public static Id of(byte[] content) {
+    try {
+      return read(ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(content)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java has SHA-256", e);
+    }
+  }
+
+  private static Id read(ByteBuffer bytes) {
+    return new Id(bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong());
+  }
+
+  /// @throws IllegalArgumentException unless it has 64 hexadecimal digits
+  public static Id parse(String hex) {
+    if (hex.length() != 2 * LENGTH) {
+      throw new IllegalArgumentException("an id does not have 64 digits");
+    }
+    return read(ByteBuffer.wrap(HexFormat.of().parseHex(hex)));
+  }
+
+  /// The id in the last part of a key; null for a foreign or temporary file.
+  public static @Nullable Id ofKey(String key) {
+    String name = key.substring(key.lastIndexOf('/') + 1);
+    return HEX.matcher(name).matches() ? parse(name) : null;
+  }
+
+  /// Reads the `index`th id of an array with four elements for each.
+  public static Id at(long[] ids, int index) {
+    return new Id(ids[4 * index], ids[4 * index + 1], ids[4 * index + 2], ids[4 * index + 3]);
+  }
+
+  public void storeAt(long[] ids, int index) {
+    ids[4 * index] = a;
+    ids[4 * index + 1] = b;
+    ids[4 * index + 2] = c;
+    ids[4 * index + 3] = d;
+  }
+
+  public byte[] bytes() {
+    return ByteBuffer.allocate(LENGTH).putLong(a).putLong(b).putLong(c).putLong(d).array();
+  }
+
+  /// The eight digits that restic prints.
+  public String abbreviated() {
+    return toString().substring(0, 8);
+  }
+
+  @Override
+  public String toString() {
+    return HexFormat.of().formatHex(bytes());
+  }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.store;
+
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import java.net.URI;
+import java.net.URISyntaxException;
+/// A location in restic's syntax: `s3:https://HOST[:PORT]/BUCKET[/PREFIX]`.
+///
+/// @param prefix empty, or ends with a slash
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+public record S3Location(URI endpoint, String bucket, String prefix) {
+  public static final String SCHEME = "s3:";
+
+  private static final Pattern SYNTAX =
+      Pattern.compile(
+          "s3:(https?://)?((?:[a-zA-Z0-9][a-zA-Z0-9.-]*|\\[[0-9a-fA-F:]+\\])(?::\\d{1,5})?)"
+              + "/(\\w[\\w.-]{1,254})((?:/\\w[\\w.-]*)*)/?");
+  private static final Pattern REGION_IN_HOST =
+      Pattern.compile("s3[.-](?:dualstack\\.)?([a-z]{2}(?:-[a-z]+)+-\\d+)\\..+");
+
+  /// The error does not quote the text, which may contain a password.
+  public static S3Location parse(String text) {
+    Matcher parts = SYNTAX.matcher(text);
+    try {
+      if (parts.matches()) {
+        URI endpoint =
+            new URI(Objects.requireNonNullElse(parts.group(1), "https://") + parts.group(2))
+                .parseServerAuthority();
+        String path = parts.group(4);
+        return new S3Location(
+            endpoint, parts.group(3), path.isEmpty() ? "" : path.substring(1) + "/");
+      }
+    } catch (URISyntaxException e) {
+      throw invalid(": " + e.getReason());
+    }
+    throw invalid("");
+  }
+
+  private static InvalidRequestException invalid(String detail) {
+    return new InvalidRequestException(
+        ProblemCode.INVALID_REQUEST,
+        "the location is not a valid S3 address" + detail,
+        "Write s3:https://HOST/BUCKET or s3:https://HOST/BUCKET/PREFIX, without credentials.");
+  }
+
+  /// The region in a host name such as `s3.eu-central-1.amazonaws.com`, or S3's default.
+  public String defaultRegion() {
+    Matcher host = REGION_IN_HOST.matcher(endpoint.getHost());
+    return host.matches() ? host.group(1) : "us-east-1";
+  }
+
+  @Override
+  public String toString() {
+    return (SCHEME + endpoint + "/" + bucket + "/" + prefix).replaceFirst("/$", "");
+  }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Tree;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ChunkListTest {
+  private static final int SPARSE = 512 << 10;
+
+  @ParameterizedTest
+  @ValueSource(ints = {256 << 10, SPARSE, 1 << 20})
+  void everyPatternOfHolesSurvivesTheTree(int chunkSize) {
+    Map<Integer, Id> zeros = new HashMap<>();
+    for (int tail : List.of(512, chunkSize / 2, chunkSize)) {
+      for (int pattern = 0; pattern < 16; pattern++) {
+        ChunkList list = new ChunkList(3L * chunkSize + tail, chunkSize);
+        for (int chunk = 0; chunk < 4; chunk++) {
+          list.set(chunk, (pattern >> chunk & 1) == 0 ? null : new Id(1, 2, 3, chunk));
+        }
+        Tree.File file =
+            list.toFile(length -> zeros.computeIfAbsent(length, _ -> Id.of(new byte[length])));
+        ChunkList read = ChunkList.of(disk(list), new Tree(Map.of("vda.raw", file)));
+        for (int chunk = 0; chunk < 4; chunk++) {
+          assertThat(read.get(chunk)).isEqualTo(list.get(chunk));
+        }
+        if (pattern == 0) {
+          assertThat(file.blob(0)).isEqualTo(zeros.get(SPARSE));
+        }
+      }
+    }
+  }
+
+  @Test
+  void aFileWithTooFewChunksIsNotPaddedWithZeros() {
+    ChunkList list = new ChunkList(4 << 20, 1 << 20);
+    Tree.FileBuilder file = new Tree.FileBuilder();
+    file.add(new Id(1, 2, 3, 4));
+    Tree tree = new Tree(Map.of("vda.raw", file.build(list.size())));
+    assertThatThrownBy(() -> ChunkList.of(disk(list), tree)).hasMessageContaining("another size");
+  }
+
+  @Test
+  void largeDisksGetLargerChunks() {
+    assertThat(ChunkList.chunkSizeFor(256L << 30)).isEqualTo(256 << 10);
+    assertThat(ChunkList.chunkSizeFor((256L << 30) + 512)).isEqualTo(SPARSE);
+    assertThatThrownBy(() -> ChunkList.chunkSizeFor(33L << 40)).hasMessageContaining("32 TiB");
+  }
+
+  private static Manifest.Disk disk(ChunkList list) {
+    UUID id = new UUID(1, 1);
+    return new Manifest.Disk(
+        "shop",
+        "vda.raw",
+        id,
+        0,
+        list.chunkSize(),
+        Manifest.portable(id, id, "s", Instant.EPOCH, list.size(), ""));
+  }
+}

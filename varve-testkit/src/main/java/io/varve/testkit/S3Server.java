@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.testkit;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+/// A real S3 server on the loopback interface: MinIO, or SeaweedFS with `-Dvarve.s3=seaweedfs`.
+/// With `-Dvarve.s3=minio-tls`, MinIO serves TLS with a certificate of its own.
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+public final class S3Server implements AutoCloseable {
+  public static final String KEY_ID = "varvetestkey";
+  public static final String SECRET = "s3cr3t-of-the-test";
+  public static final String CREDENTIALS =
+      "AWS_ACCESS_KEY_ID=" + KEY_ID + "\nAWS_SECRET_ACCESS_KEY=" + SECRET + "\n";
+
+  private static final Duration START = Duration.ofSeconds(90);
+
+  private final String kind = System.getProperty("varve.s3", "minio");
+  private final Path folder;
+  private final int port;
+  private final Process process;
+
+  public S3Server(Path folder) throws IOException {
+    this.folder = folder;
+    this.port = freePort();
+    Files.createDirectories(folder.resolve("data"));
+    ProcessBuilder builder = new ProcessBuilder(isMinio() ? minio() : seaweed());
+    builder.environment().clear();
+    builder
+        .environment()
+        .putAll(
+            Map.of(
+                "HOME",
+                folder.toString(),
+                "MINIO_ROOT_USER",
+                KEY_ID,
+                "MINIO_ROOT_PASSWORD",
+                SECRET,
+                "MINIO_UPDATE",
+                "off",
+                "MINIO_BROWSER",
+                "off"));
+    this.process =
+        builder
+            .directory(folder.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(folder.resolve("log").toFile())
+            .start();
+    try {
+      awaitReady();
+    } catch (IOException | RuntimeException | AssertionError e) {
+      close();
+      throw e;
+    }
+  }
+
+  public boolean isMinio() {
+    return kind.startsWith("minio");
+  }
+
+  private static int freePort() throws IOException {
+    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return socket.getLocalPort();
+    }
+  }
+
+  private List<String> minio() throws IOException {
+    Path certificates = Files.createDirectories(folder.resolve("certs"));
+    if (certificate() != null) {
+      String request =
+          "openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=s3 -keyout private.key"
+              + " -out public.crt -addext subjectAltName=IP:127.0.0.1";
+      ToolRun.of(List.of(request.split(" ")), certificates, "").ok();
+    }
+    return List.of(
+        BackupTools.require("minio"),
+        "server",
+        "--address=127.0.0.1:" + port,
+        "--certs-dir=" + certificates,
+        "data");
+  }
+
+  private List<String> seaweed() throws IOException {
+    Files.writeString(
+        folder.resolve("users.json"),
+        """
+        {"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
+          "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}
+        """
+            .formatted(KEY_ID, SECRET));
+    List<String> command = new ArrayList<>(List.of(BackupTools.require("weed")));
+    String options =
+        "server -dir=data -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -volume.max=400"
+            + " -master.volumeSizeLimitMB=64 -s3 -s3.port.iceberg=0 -s3.config=users.json";
+    command.addAll(List.of(options.split(" ")));
+    for (String service : List.of("master", "volume", "filer", "s3")) {
+      command.add("-%s.port=%d".formatted(service, service.equals("s3") ? port : freePort()));
+      command.add("-%s.port.grpc=%d".formatted(service, freePort()));
+    }
+    return command;
+  }
+
+  private void awaitReady() throws IOException {
+    long end = System.nanoTime() + START.toNanos();
+    try {
+      while (request("PUT", "/ready").exit() != 0) {
+        if (process.waitFor(100, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
+          throw new AssertionError(
+              kind + " did not start: " + Files.readString(folder.resolve("log")));
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted while waiting for " + kind, e);
+    }
+  }
+
+  public int port() {
+    return port;
+  }
+
+  /// The file with the server's certificate; null without TLS.
+  public @Nullable Path certificate() {
+    return kind.endsWith("-tls") ? folder.resolve("certs/public.crt") : null;
+  }
+
+  private String endpoint() {
+    return (certificate() == null ? "http" : "https") + "://127.0.0.1:" + port;
+  }
+
+  /// Creates a bucket, and returns its location in restic's syntax.
+  public String bucket(String name, boolean objectLock) throws IOException {
+    request("PUT", "/" + name, "-H", "x-amz-bucket-object-lock-enabled: " + objectLock).ok();
+    return "s3:" + endpoint() + "/" + name;
+  }
+
+  public Restic restic(String location) {
+    Path certificate = certificate();
+    return new Restic(
+        location, certificate == null ? List.of() : List.of("--cacert", certificate.toString()));
+  }
+
+  /// Sends a signed request with curl, which exits with 22 for an HTTP error.
+  public ToolRun request(String method, String path, String... options) throws IOException {
+    List<String> command =
+        new ArrayList<>(List.of("curl", "-sS", "--fail-with-body", "--noproxy", "*", "-X", method));
+    command.addAll(List.of("--aws-sigv4", "aws:amz:us-east-1:s3", "-u", KEY_ID + ":" + SECRET));
+    command.addAll(List.of("-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"));
+    command.addAll(restic("").options());
+    command.addAll(List.of(options));
+    command.add(endpoint() + path);
+    return ToolRun.of(command);
+  }
+
+  /// The current keys of a bucket that begin with a prefix without a slash.
+  public List<String> keys(String bucket, String prefix) throws IOException {
+    String listing = request("GET", "/" + bucket + "?list-type=2&prefix=" + prefix).ok().out();
+    return Pattern.compile("<Key>([^<]*)</Key>")
+        .matcher(listing)
+        .results()
+        .map(key -> key.group(1))
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    process.destroyForcibly().onExit().join();
+  }
+}
