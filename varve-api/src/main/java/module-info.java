@@ -14,6 +14,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.backup to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.clone to
       io.varve.cli,
       io.varve.ops,

@@ -8,6 +8,7 @@ module io.varve.ops {
   requires static transitive org.jspecify;
   requires transitive io.varve.api;
   requires transitive io.varve.engine;
+  requires io.varve.backup;
   requires io.varve.nbd;
   requires transitive tools.jackson.databind;
 

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 public record SendDisks(
     @Doc("A disk, pool or VM; prefix an ambiguous name with `disk:`, `pool:` or `vm:`.")
         String what,
-    @Doc("`POOL` on the server, or `HOST:POOL` through ssh, which needs the admin role.") String to,
+    @Doc("`POOL` on the server, or with the admin role `HOST:POOL` or `repo::NAME`.") String to,
     @Doc("Also replicate on every upkeep.") boolean follow,
     @Doc("Send only existing snapshots.") boolean noSnapshot,
     @Doc("Whether to send saved guest memory, now and later; absent keeps the last choice.")

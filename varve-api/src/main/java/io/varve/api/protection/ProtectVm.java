@@ -11,7 +11,9 @@ public record ProtectVm(
     @AdminOnly @Doc("A registered VM, or a libvirt domain as `NAME` or `URI#NAME`.") String vm,
     @Doc("The retention, such as `7d` or `24h,7d,4w`; required the first time.")
         @Nullable String keep,
-    @Doc("All destinations of its replicas, each `POOL` or `HOST:POOL`; `none` ends replication.")
+    @Doc(
+            "All destinations of its replicas, each `POOL`, `HOST:POOL` or `repo::NAME`;"
+                + " `none` ends replication.")
         List<String> to,
     @Doc("The interval of boot tests, such as `1w`, or `never`.") @Nullable String testBoot,
     @Doc(

@@ -2,6 +2,7 @@
 package io.varve.api.protection;
 
 import io.varve.api.Doc;
+import io.varve.api.backup.RepositoryLock;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
@@ -18,4 +19,6 @@ public record Status(
     @Doc(
             "The libvirt domains that are not registered; empty unless the caller is an"
                 + " administrator.")
-        List<Domain> domains) {}
+        List<Domain> domains,
+    @Doc("The repositories with Object Lock; empty for a caller who is limited to pools.")
+        List<RepositoryLock> repositories) {}

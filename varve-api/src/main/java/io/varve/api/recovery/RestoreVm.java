@@ -3,6 +3,7 @@ package io.varve.api.recovery;
 
 import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public record RestoreVm(
     @Doc(
             "The replica: `POOL/VM`, `USER@HOST:POOL/VM` or `ssh://HOST:PORT/POOL/VM`. `VM#ID`"
-                + " chooses among VMs of one name.")
+                + " chooses among VMs of one name. A backup is `repo::NAME/VM`.")
         String source,
     @Doc("The replica's snapshot; by default the one that the VM was last on.")
         @Nullable String snapshot,
@@ -30,7 +31,9 @@ public record RestoreVm(
     @Doc("Restore a damaged snapshot, with zeros in place of its damaged blocks.")
         boolean allowDamage,
     @Doc("Update the disks that the VM had on this host; their state is kept as a snapshot.")
-        boolean failback) {
+        boolean failback,
+    @Doc("For a backup in a bucket: read the bucket as it was at this time.")
+        @Nullable Instant asOf) {
   public RestoreVm(
       String source,
       @Nullable String snapshot,
@@ -59,6 +62,7 @@ public record RestoreVm(
         dryRun,
         exclude,
         allowDamage,
-        false);
+        false,
+        null);
   }
 }

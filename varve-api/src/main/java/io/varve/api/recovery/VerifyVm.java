@@ -18,5 +18,20 @@ public record VerifyVm(
     @Doc("How long to wait, such as `90s`; 5 minutes by default.") @Nullable String timeout,
     @AdminOnly @Doc("The URI of libvirt; by default that of the VM, or `qemu:///system`.")
         @Nullable String libvirt,
-    @Doc("Boot without the disks on these devices, such as `vdb`.")
-        @Nullable List<String> exclude) {}
+    @Doc("Boot without the disks on these devices, such as `vdb`.") @Nullable List<String> exclude,
+    @AdminOnly
+        @Doc(
+            "Test the VM's backup in this repository. It is restored into `pool` for the test, and"
+                + " the result is not stored.")
+        @Nullable String repository) {
+  public VerifyVm(
+      String vm,
+      @Nullable String pool,
+      @Nullable String snapshot,
+      @Nullable String pattern,
+      @Nullable String timeout,
+      @Nullable String libvirt,
+      @Nullable List<String> exclude) {
+    this(vm, pool, snapshot, pattern, timeout, libvirt, exclude, null);
+  }
+}

@@ -12,5 +12,7 @@ public enum SubjectKind {
   /// A disk, by address.
   DISK,
   /// A job, by id.
-  JOB
+  JOB,
+  /// A backup repository, by name.
+  REPOSITORY
 }

@@ -52,6 +52,8 @@ public final class CommandTree {
     commands.put("schedule", ScheduleGroup::new);
     commands.put("replica", ReplicaGroup::new);
     commands.put("copy", CopyGroup::new);
+    commands.put("repo", RepoGroup::new);
+    commands.put("backup", BackupGroup::new);
     commands.put("upkeep", UpkeepAction::new);
     commands.put("hook", HookGroup::new);
     commands.put("job", JobGroup::new);

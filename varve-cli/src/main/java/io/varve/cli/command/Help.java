@@ -31,7 +31,9 @@ final class Help {
   private static final List<Task> TASKS =
       List.of(
           new Task("VMs", List.of("status", "vm", "console")),
-          new Task("Protection", List.of("schedule", "replica", "scrub", "upkeep", "hook")),
+          new Task(
+              "Protection",
+              List.of("schedule", "replica", "repo", "backup", "scrub", "upkeep", "hook")),
           new Task("Storage", List.of("pool", "disk", "snapshot", "clone", "job")),
           new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),
           new Task("Diagnosis", List.of("doctor", "check", "where", "io", "audit", "metrics")));

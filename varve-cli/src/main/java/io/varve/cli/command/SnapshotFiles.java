@@ -54,7 +54,10 @@ import picocli.CommandLine.Parameters;
       "  varve snapshot files shop@lunch /etc/hosts --to hosts.old",
     })
 final class SnapshotFiles extends Action {
-  @Parameters(index = "0", paramLabel = "DISK@NAME")
+  @Parameters(
+      index = "0",
+      paramLabel = "DISK@NAME",
+      description = "in a backup: repo::REPO/DISK@NAME")
   String snapshot = "";
 
   @Parameters(
@@ -88,7 +91,9 @@ final class SnapshotFiles extends Action {
 
   @Override
   void run(Session session) throws IOException {
-    DiskAddress address = DiskAddress.parseSnapshot(snapshot);
+    int inRepository = snapshot.startsWith("repo::") ? snapshot.indexOf('/') + 1 : 0;
+    DiskAddress address = DiskAddress.parseSnapshot(snapshot.substring(inRepository));
+    String pool = inRepository == 0 ? address.pool() : snapshot.substring(0, inRepository - 1);
     String name = SnapshotGroup.nameOf(address);
     if (stdout && (to != null || session.json())) {
       throw new UsageException("--stdout excludes --to and --json", "use only one of them");
@@ -99,7 +104,7 @@ final class SnapshotFiles extends Action {
           session,
           session.call(
               FileOperations.DOWNLOAD,
-              new DownloadFiles(address.pool(), address.disk(), name, path, partition, volume)));
+              new DownloadFiles(pool, address.disk(), name, path, partition, volume)));
       return;
     }
     session.looking("reading " + snapshot);
@@ -109,28 +114,14 @@ final class SnapshotFiles extends Action {
           session.call(
               FileOperations.LIST,
               new ListFiles(
-                  address.pool(),
-                  address.disk(),
-                  name,
-                  path,
-                  partition,
-                  volume,
-                  null,
-                  null,
-                  null)));
+                  pool, address.disk(), name, path, partition, volume, null, null, null)));
     } else {
       print(
           session,
           session.call(
               FileOperations.COPY,
               new CopyFiles(
-                  address.pool(),
-                  address.disk(),
-                  name,
-                  path,
-                  partition,
-                  volume,
-                  session.serverPath(to))));
+                  pool, address.disk(), name, path, partition, volume, session.serverPath(to))));
     }
   }
 

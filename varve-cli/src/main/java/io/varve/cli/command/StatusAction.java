@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.backup.RepositoryLock;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
@@ -15,6 +16,7 @@ import io.varve.cli.text.Table.Column;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -42,6 +44,13 @@ final class StatusAction extends Action {
       lines.add("");
       lines.addAll(session.table(pools(session, status), ""));
       lines.add("");
+    }
+    for (RepositoryLock lock : status.repositories()) {
+      Instant until = lock.lockedUntil();
+      if (until != null && lock.problem() == null) {
+        lines.add(
+            "repository %s: locked until %s".formatted(lock.repository(), session.time(until)));
+      }
     }
     for (AttentionItem item : status.attention()) {
       lines.add(

@@ -49,7 +49,8 @@ final class VmProtect extends Action {
   @Option(
       names = "--to",
       paramLabel = "DEST",
-      description = "replicate to POOL or HOST:POOL, and nowhere else; may be repeated; or none")
+      description =
+          "replicate to POOL, HOST:POOL or repo::NAME, and nowhere else; may be repeated; or none")
   List<String> to = new ArrayList<>();
 
   @Option(

@@ -26,6 +26,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -33,11 +34,13 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "restore",
     description = {
-      "Restores a VM from its replica.",
+      "Restores a VM from its replica or its backup.",
       "Copies the disks with all snapshots into a pool, restores the UEFI variables and the TPM"
           + " state, defines the libvirt domain and registers it. SOURCE is POOL/VM,"
           + " USER@HOST:POOL/VM or ssh://HOST:PORT/POOL/VM; the ssh key must be allowed to run"
           + " 'varve copy serve'. An interrupted restore continues where it stopped.",
+      "",
+      "A backup is repo::NAME/VM. Only that backup is restored, without other snapshots.",
       "",
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
           + " security labels are left out of the definition, and listed.",
@@ -124,13 +127,15 @@ final class VmRestore extends Action {
   @Option(names = "--abort", paramLabel = "VM", description = "discard an unfinished restore")
   @Nullable String abort;
 
+  @Mixin AsOf asOf = new AsOf();
+
   private boolean announced;
 
   @Override
   void run(Session session) throws IOException {
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
         || (pool == null ? source != null : list)
-        || (source == null && (dryRun || allowDamage || !exclude.isEmpty()))) {
+        || (source == null && (dryRun || allowDamage || asOf.text != null || !exclude.isEmpty()))) {
       throw new UsageException(
           "vm restore needs a source and --pool, or only one of --list, --resume and --abort",
           "write: varve vm restore USER@HOST:POOL/VM --pool POOL");
@@ -180,7 +185,8 @@ final class VmRestore extends Action {
         dryRun,
         exclude,
         allowDamage,
-        failback);
+        failback,
+        asOf.time(session));
   }
 
   private void createPool(Session session, String into) {

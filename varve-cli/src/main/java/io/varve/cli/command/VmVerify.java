@@ -35,6 +35,9 @@ import picocli.CommandLine.Parameters;
       "",
       "On a backup host, give the VM's name or POOL/VM to test its replica. Host paths and host"
           + " devices in the definition are left out.",
+      "",
+      "A backup is repo::NAME/VM. It is restored into --pool for the test, as VM-verify-ID, and"
+          + " then deleted. Its result is not stored.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -80,6 +83,9 @@ final class VmVerify extends Action {
       description = "boot without this disk; repeatable")
   List<String> exclude = new ArrayList<>();
 
+  @Option(names = "--pool", paramLabel = "POOL", description = "where to restore a backup")
+  @Nullable String scratch;
+
   @Option(names = "--list", description = "list results and schedules")
   boolean list;
 
@@ -97,7 +103,18 @@ final class VmVerify extends Action {
     int slash = parts[0].indexOf('/');
     String pool = slash < 0 ? null : parts[0].substring(0, slash);
     String vm = parts[0].substring(slash + 1);
-    if (every == null) {
+    boolean backup = pool != null && pool.startsWith("repo::");
+    if (backup ? every != null : scratch != null) {
+      throw new UsageException(
+          "--pool is only for backups, and their tests cannot be scheduled",
+          "write: varve vm verify repo::offsite/shop --pool main");
+    }
+    if (pool != null && backup) {
+      verify(
+          session,
+          new VerifyVm(
+              vm, scratch, snapshot, pattern, timeout, libvirt, exclude, RepoGroup.name(pool)));
+    } else if (every == null) {
       verify(session, new VerifyVm(vm, pool, snapshot, pattern, timeout, libvirt, exclude));
     } else if (snapshot != null) {
       throw new UsageException("a schedule always tests the newest snapshot", "omit @" + snapshot);

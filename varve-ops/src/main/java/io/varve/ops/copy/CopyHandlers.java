@@ -24,6 +24,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.backup.RepositoryTarget;
 import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.ReplicaLinks;
@@ -75,7 +76,17 @@ public final class CopyHandlers {
   }
 
   public static Transfers send(SendDisks request, OperationContext context) throws IOException {
+    return send(request, RepositoryTarget.Options.MANUAL, context);
+  }
+
+  /// @param backups apply if the destination is a repository
+  public static Transfers send(
+      SendDisks request, RepositoryTarget.Options backups, OperationContext context)
+      throws IOException {
     Destination to = destination(request.to(), context);
+    if (to.isRepository() && (Boolean.TRUE.equals(request.memory()) || request.takeOver())) {
+      throw ApiException.usage("a backup supports neither `memory` nor `takeOver`", "omit them");
+    }
     Varve varve = context.varve();
     varve.vms().recover();
     List<String> disks = sources(request.what(), to, context);
@@ -92,7 +103,7 @@ public final class CopyHandlers {
     if (request.takeOver()) {
       round.takeOver();
     }
-    round.send(disks, to, results);
+    round.send(disks, to, backups, results);
 
     Collection<VarveException> failures = results.failures().values();
     // If all disks have failed for the same reason, the request has.

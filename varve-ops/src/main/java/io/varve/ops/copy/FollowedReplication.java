@@ -13,6 +13,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryTarget;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.sharing.SharedUpkeep;
@@ -132,7 +133,8 @@ public final class FollowedReplication {
           events.accept(
               each.getKey(),
               new UpkeepEvent(Kind.FAILED, "hooks", List.of(), text, "", 0, List.of())));
-      run.send(each.getValue(), place, new Reporter(place, events));
+      run.send(
+          each.getValue(), place, RepositoryTarget.Options.SCHEDULED, new Reporter(place, events));
     }
   }
 

@@ -17,7 +17,7 @@ record RepairAdvice(String pool, Destination to, String host) {
     if (isDamaged(source)) {
       return forSource();
     }
-    return isDamaged(replica)
+    return to.isRepository() || isDamaged(replica)
         ? forReplica()
         : "no checksum shows which side is wrong. If the source is right, "
             + onReceiver()
@@ -35,6 +35,9 @@ record RepairAdvice(String pool, Destination to, String host) {
   }
 
   private String onReceiver() {
+    if (to.isRepository()) {
+      return "run: varve backup check %s --read-data".formatted(to.pool());
+    }
     return to.host() == null
         ? "run: varve scrub %s --repair --from %s".formatted(to.pool(), pool)
         : "run on %s: varve scrub %s --repair --from %s"

@@ -5,7 +5,9 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryTarget;
 import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
@@ -48,7 +50,12 @@ final class ReplicationRound {
     run.includeMemory(include);
   }
 
-  void send(List<String> disks, Destination place, Copies.Listener listener) throws IOException {
+  void send(
+      List<String> disks,
+      Destination place,
+      RepositoryTarget.Options backups,
+      Copies.Listener listener)
+      throws IOException {
     Copies.Listener recording =
         new Copies.Listener() {
           @Override
@@ -62,6 +69,10 @@ final class ReplicationRound {
             record(disk, place, why);
           }
         };
+    if (place.isRepository()) {
+      backUp(disks, place, backups, recording);
+      return;
+    }
     PeerLink.Connected link;
     try {
       link = PeerLink.toReceiver(context, copies, place, batch);
@@ -72,6 +83,24 @@ final class ReplicationRound {
     try (PeerLink _ = link.link();
         Copies.Connection connection = link.client()) {
       run.send(connection, disks, place.disk(), place.toString(), recording);
+    }
+  }
+
+  private void backUp(
+      List<String> disks,
+      Destination place,
+      RepositoryTarget.Options options,
+      Copies.Listener listener)
+      throws IOException {
+    RepositoryTarget target;
+    try {
+      target = new RepositoryTarget(context, place, options);
+    } catch (VarveException e) {
+      disks.forEach(disk -> listener.failed(disk, e));
+      return;
+    }
+    try (target) {
+      ((Replicas) copies).backUp(run, disks, place.toString(), target, listener);
     }
   }
 

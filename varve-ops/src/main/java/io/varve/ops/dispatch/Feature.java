@@ -3,6 +3,7 @@ package io.varve.ops.dispatch;
 
 import io.varve.ops.Handlers;
 import io.varve.ops.audit.AuditHandlers;
+import io.varve.ops.backup.BackupHandlers;
 import io.varve.ops.clone.CloneHandlers;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.data.DataHandlers;
@@ -37,6 +38,7 @@ enum Feature {
   DISK,
   FILES,
   COPY,
+  BACKUP,
   DOCTOR,
   SCRUB,
   HOOK,
@@ -63,6 +65,7 @@ enum Feature {
       case DISK -> DiskHandlers.register(handlers);
       case FILES -> FileHandlers.register(handlers);
       case COPY -> CopyHandlers.register(handlers);
+      case BACKUP -> BackupHandlers.register(handlers);
       case DOCTOR -> DoctorHandlers.register(handlers);
       case SCRUB -> ScrubHandlers.register(handlers);
       case HOOK -> HookHandlers.register(handlers);

@@ -19,12 +19,14 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
 
 /// The handlers of [FileOperations].
 public final class FileHandlers {
@@ -39,12 +41,21 @@ public final class FileHandlers {
     handlers.add(FileOperations.DOWNLOAD, FileHandlers::download);
   }
 
+  /// @param repository null for a snapshot in a pool
+  private record Source(DiskAddress address, @Nullable Destination repository) {
+    static Source of(@Nullable String pool, String disk, String snapshot) {
+      return pool != null && pool.startsWith("repo::")
+          ? new Source(Addresses.of(null, disk, snapshot), Destination.parse(pool))
+          : new Source(Addresses.of(pool, disk, snapshot), null);
+    }
+  }
+
   private interface Reader<R> {
     R read(GuestFileSystem files, FileSource source) throws IOException;
   }
 
   private static FileList list(ListFiles request, OperationContext context) throws IOException {
-    DiskAddress snapshot = Addresses.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
     String path = Objects.requireNonNullElse(request.path(), "/");
     NameFilter filter = new NameFilter(request.match());
     return read(
@@ -70,7 +81,7 @@ public final class FileHandlers {
   }
 
   private static CopiedFiles copy(CopyFiles request, OperationContext context) throws IOException {
-    DiskAddress snapshot = Addresses.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
     Path target = Path.of(request.to()).toAbsolutePath();
     GuestFileSystem.requireAbsolute(request.path());
     GuestFileSystem.requireNew(target);
@@ -89,7 +100,7 @@ public final class FileHandlers {
 
   private static Download download(DownloadFiles request, OperationContext context)
       throws IOException {
-    DiskAddress snapshot = Addresses.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
     StagedDownload download = new StagedDownload(request.path(), context.environment());
     try {
       return read(
@@ -110,11 +121,7 @@ public final class FileHandlers {
   }
 
   private static <R> R read(
-      OperationContext context,
-      DiskAddress snapshot,
-      String path,
-      VolumeChoice choice,
-      Reader<R> reader)
+      OperationContext context, Source snapshot, String path, VolumeChoice choice, Reader<R> reader)
       throws IOException {
     GuestFileSystem.requireAbsolute(path);
     if (choice.partition() != null && choice.logicalVolume() != null) {
@@ -122,19 +129,52 @@ public final class FileHandlers {
           "`partition` and `volume` are mutually exclusive", "use only one of them");
     }
     READERS.acquireUninterruptibly();
+    try {
+      DiskAddress address = snapshot.address;
+      Destination repository = snapshot.repository;
+      if (repository == null) {
+        return read(
+            SnapshotWindow.open(context.varve(), address), context, snapshot, path, choice, reader);
+      }
+      BackupExport backup =
+          new BackupExport(
+              context, repository, address.disk(), Objects.requireNonNull(address.snapshot()));
+      try {
+        return read(
+            new SnapshotWindow(backup, backup.size(), backup),
+            context,
+            snapshot,
+            path,
+            choice,
+            reader);
+      } finally {
+        // It is the cause of whatever else has failed.
+        backup.requireNoFailure();
+      }
+    } finally {
+      READERS.release();
+    }
+  }
+
+  private static <R> R read(
+      SnapshotWindow window,
+      OperationContext context,
+      Source snapshot,
+      String path,
+      VolumeChoice choice,
+      Reader<R> reader)
+      throws IOException {
     try (GuestFileSystem files =
-        GuestFileSystem.open(context.varve(), snapshot, choice, context.environment())) {
+        GuestFileSystem.open(window, snapshot.address, choice, context.environment())) {
       return reader.read(
           files,
           new FileSource(
-              snapshot.toString(),
+              (snapshot.repository == null ? "" : snapshot.repository + "/") + snapshot.address,
               path,
               files.volume(),
               files.volumes(),
               files.journal(),
               files.warnings()));
-    } finally {
-      READERS.release();
     }
   }
 }

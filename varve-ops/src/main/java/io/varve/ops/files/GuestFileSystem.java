@@ -36,8 +36,18 @@ public final class GuestFileSystem implements Closeable {
   public static GuestFileSystem open(
       Varve varve, DiskAddress snapshot, VolumeChoice choice, Map<String, String> environment)
       throws IOException {
-    VolumeOpener opener =
-        new VolumeOpener(SnapshotWindow.open(varve, snapshot), snapshot, environment);
+    return open(SnapshotWindow.open(varve, snapshot), snapshot, choice, environment);
+  }
+
+  /// @param window closed with the file system
+  /// @param snapshot for messages
+  static GuestFileSystem open(
+      SnapshotWindow window,
+      DiskAddress snapshot,
+      VolumeChoice choice,
+      Map<String, String> environment)
+      throws IOException {
+    VolumeOpener opener = new VolumeOpener(window, snapshot, environment);
     try {
       return new GuestFileSystem(opener, opener.open(choice));
     } catch (IOException | RuntimeException e) {

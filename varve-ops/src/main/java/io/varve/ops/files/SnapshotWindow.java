@@ -20,22 +20,27 @@ import org.jspecify.annotations.Nullable;
 /// Exports a snapshot over NBD for the duration of one command, without `varve serve`. Clients may
 /// write; their writes go to a [ScratchOverlay] and never reach the snapshot. Not thread-safe.
 public final class SnapshotWindow implements Closeable {
-  private final HeldDisk snapshot;
+  private final Closeable snapshot;
+  private final long size;
   private final Export readOnly;
   private @Nullable ScratchOverlay overlay;
   private @Nullable NbdServer server;
 
-  private SnapshotWindow(HeldDisk snapshot) {
+  /// @param snapshot closed with the window
+  SnapshotWindow(Export readOnly, long size, Closeable snapshot) {
     this.snapshot = snapshot;
-    readOnly = ChainExport.shared(snapshot.chain(), true);
+    this.size = size;
+    this.readOnly = readOnly;
   }
 
   public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
-    return new SnapshotWindow(DiskHost.of(varve).open(snapshot));
+    HeldDisk held = DiskHost.of(varve).open(snapshot);
+    return new SnapshotWindow(
+        ChainExport.shared(held.chain(), true), held.chain().size(), held::close);
   }
 
   public long size() {
-    return snapshot.chain().size();
+    return size;
   }
 
   /// Reads the snapshot itself, without the writes of clients.

@@ -27,6 +27,7 @@ enum Metric {
   REPLICA_FOLLOWED("1 if upkeep updates the replica."),
   REPLICA_SNAPSHOTS_BEHIND("Snapshots that the replica lacks."),
   REPLICA_UPDATED_TIMESTAMP_SECONDS("When the replica was last updated; 0 if never."),
+  REPOSITORY_LOCKED_UNTIL_TIMESTAMP_SECONDS("When the first Object Lock in a repository ends."),
   SCRUB_DAMAGED_FILES("Layers and VM state files that do not match their checksums."),
   SCRUB_PENDING_LAYERS("Frozen layers that have no checksums yet."),
   SCRUB_OLDEST_TIMESTAMP_SECONDS("Every layer with checksums has been read since this time."),

@@ -2,6 +2,7 @@
 package io.varve.ops.metrics;
 
 import io.varve.api.ApiException;
+import io.varve.api.backup.RepositoryLock;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.recovery.VerificationSchedule;
@@ -30,6 +31,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryLocks;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.failover.ClusterHealth;
@@ -97,6 +99,12 @@ public final class MetricsCollector {
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     attempt("recovery", this::recovery);
+    for (RepositoryLock lock : RepositoryLocks.states(context)) {
+      add(
+          Metric.REPOSITORY_LOCKED_UNTIL_TIMESTAMP_SECONDS,
+          Map.of("repository", lock.repository()),
+          Objects.requireNonNullElse(lock.lockedUntil(), Instant.EPOCH));
+    }
     LapsedPromises.find(context, pools, promises).stream()
         .filter(AttentionItem::urgent)
         .map(item -> Map.of("kind", Enums.word(item.kind()), "name", item.subject()))

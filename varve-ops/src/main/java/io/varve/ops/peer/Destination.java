@@ -11,8 +11,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// A replication destination: `POOL`, `HOST:POOL`, `USER@HOST:POOL/DISK` or `ssh://HOST:PORT/POOL`.
+/// `repo::NAME` is a backup repository, with its name as `pool`.
 ///
-/// @param host null for this home
+/// @param host null for a pool of this home
 /// @param port null for ssh's default
 /// @param disk name of the replica; null for the disk's name
 public record Destination(
@@ -23,7 +24,24 @@ public record Destination(
   private static final Pattern SHORT =
       Pattern.compile("(?:(" + HOST + "):)?([^/:]+)(?:/([^/:]+))?/?");
 
+  /// In place of the host of a repository. No host name ends with a colon.
+  private static final String REPOSITORY = "repo:";
+
+  private static final Pattern OF_REPOSITORY = Pattern.compile("repo::([^/]+)(?:/([^/]+))?/?");
+
+  public static Destination ofRepository(String name) {
+    return new Destination(REPOSITORY, null, Names.check("repository", name), null);
+  }
+
+  public boolean isRepository() {
+    return REPOSITORY.equals(host);
+  }
+
   public static Destination parse(String text) {
+    Matcher repository = OF_REPOSITORY.matcher(text);
+    if (repository.matches()) {
+      return checked(REPOSITORY, null, ofRepository(repository.group(1)).pool, repository.group(2));
+    }
     Matcher url = URL.matcher(text);
     if (url.matches()) {
       return checked(url.group(1), url.group(2), url.group(3), url.group(4));
@@ -65,6 +83,10 @@ public record Destination(
   ///
   /// @param ssh the program with options of its own
   List<String> command(String ssh, String remote) {
+    if (isRepository()) {
+      throw ApiException.usage(
+          "%s is a backup repository, which cannot be used here".formatted(this), "name a pool");
+    }
     List<String> command = new ArrayList<>(List.of(ssh.strip().split("\\s+")));
     if (port != null) {
       command.addAll(List.of("-p", port));

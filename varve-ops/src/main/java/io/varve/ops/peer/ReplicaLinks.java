@@ -7,6 +7,7 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.backup.RepositoryAccess;
 import java.io.IOException;
 import java.util.Map;
 
@@ -20,7 +21,9 @@ public final class ReplicaLinks {
   /// @param batch nobody can type a password
   public static ReplicaReader read(OperationContext context, Destination place, boolean batch)
       throws IOException {
-    return read(context.varve(), context.environment(), authorized(place, context), batch);
+    return authorized(place, context).isRepository()
+        ? RepositoryAccess.read(context, place)
+        : read(context.varve(), context.environment(), place, batch);
   }
 
   /// The same for a place that was authorized earlier, as a job reconnects.
@@ -37,7 +40,10 @@ public final class ReplicaLinks {
 
   public static Destination authorized(Destination to, OperationContext context) {
     if (to.host() != null) {
-      Authorization.require(context.caller(), Permission.ADMINISTER, "an ssh target");
+      Authorization.require(
+          context.caller(),
+          Permission.ADMINISTER,
+          to.isRepository() ? "a backup repository" : "an ssh target");
     } else {
       Authorization.requirePool(context.caller(), to.pool());
       context.concerns(to.pool());

@@ -15,6 +15,7 @@ import io.varve.engine.VarveException;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.backup.RepositoryAccess;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
@@ -80,7 +81,10 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
 
   /// Connects as upkeep will, without a terminal for a password.
   private void check(Destination to) throws IOException {
-    ReplicaLinks.authorized(to, context);
+    if (ReplicaLinks.authorized(to, context).isRepository()) {
+      RepositoryAccess.requireWritable(context, to);
+      return;
+    }
     if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {
       throw ApiException.usage(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),

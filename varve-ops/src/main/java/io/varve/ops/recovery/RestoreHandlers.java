@@ -16,6 +16,7 @@ import io.varve.engine.recovery.Restores.Mode;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.SelectedBackup;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.ReplicaLinks;
@@ -42,7 +43,8 @@ public final class RestoreHandlers {
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }
 
-  private static RestoredVm restore(RestoreVm request, OperationContext context) {
+  private static RestoredVm restore(RestoreVm request, OperationContext context)
+      throws IOException {
     List<String> parts = List.of(request.source().split("#", 2));
     Destination source = Destination.parse(parts.getFirst());
     String vm = source.disk();
@@ -54,11 +56,20 @@ public final class RestoreHandlers {
     if (request.disksOnly() && (request.live() || request.start())) {
       throw ApiException.usage("`disksOnly` restores no VM that could start", "omit `disksOnly`");
     }
+    if (source.isRepository() ? request.failback() || parts.size() > 1 : request.asOf() != null) {
+      throw source.isRepository()
+          ? ApiException.usage(
+              "`failback` and VM#ID need a replica, not a backup",
+              "restore into new disks, and select a backup as VM@ID")
+          : ApiException.usage("`asOf` needs a backup repository", "write: repo::NAME/VM");
+    }
     Restores.Spec spec =
         new Restores.Spec(
-            new Destination(source.host(), source.port(), source.pool(), null).toString(),
+            source.isRepository()
+                ? backup(request, source.pool(), vm, context).toString()
+                : new Destination(source.host(), source.port(), source.pool(), null).toString(),
             vm,
-            request.snapshot(),
+            source.isRepository() ? null : request.snapshot(),
             request.pool(),
             Objects.requireNonNullElse(request.as(), vm),
             request.libvirt(),
@@ -80,6 +91,25 @@ public final class RestoreHandlers {
     return of(
         spec,
         request.dryRun() ? restores.preview(spec, links) : restores.restore(spec, links, true));
+  }
+
+  /// A repeated command continues with its backup, even if there is a newer one by now.
+  private static SelectedBackup backup(
+      RestoreVm request, String repository, String vm, OperationContext context)
+      throws IOException {
+    for (Restores.Pending pending : Restores.of(context.varve()).interrupted()) {
+      Restores.Spec spec = Objects.requireNonNull(pending.spec());
+      SelectedBackup begun = SelectedBackup.parse(spec.source());
+      if (begun != null
+          && request.snapshot() == null
+          && List.of(repository, vm, request.pool(), Objects.requireNonNullElse(request.as(), vm))
+              .equals(List.of(begun.repository(), spec.vm(), spec.pool(), spec.name()))) {
+        return request.asOf() == null
+            ? begun
+            : new SelectedBackup(repository, begun.id(), request.asOf());
+      }
+    }
+    return SelectedBackup.select(context, repository, vm, request.snapshot(), request.asOf());
   }
 
   private static UUID vmId(String text) {
@@ -153,10 +183,18 @@ public final class RestoreHandlers {
     return pending;
   }
 
+  static Restores.Transport transport(OperationContext context, Restores.Spec spec) {
+    return new Links(context, spec, false);
+  }
+
   private record Links(OperationContext context, Restores.Spec spec, boolean interactive)
       implements Restores.Transport {
     @Override
     public ReplicaReader connect() throws IOException {
+      SelectedBackup backup = SelectedBackup.parse(spec.source());
+      if (backup != null) {
+        return backup.read(context);
+      }
       // A live restore reconnects while nobody watches.
       return ReplicaLinks.read(
           context, Destination.parse(spec.source()), !interactive || spec.mode() == Mode.LIVE);

@@ -23,6 +23,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.machine.VmResults;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -45,7 +46,7 @@ public final class VerificationHandlers {
     handlers.add(VerificationOperations.UNSCHEDULE, VerificationHandlers::unschedule);
   }
 
-  public static VerifiedVm verify(VerifyVm request, OperationContext context) {
+  public static VerifiedVm verify(VerifyVm request, OperationContext context) throws IOException {
     ConsolePatterns.authorize(context.caller(), request.pattern());
     Verifications.Spec spec =
         new Verifications.Spec(
@@ -55,10 +56,16 @@ public final class VerificationHandlers {
             timeout(request.timeout()),
             request.libvirt(),
             RestoreHandlers.devices(request.exclude()));
+    String repository = request.repository();
     Verifications.Outcome outcome =
-        Verifications.of(context.varve()).verify(spec, request.snapshot());
-    context.concerns(outcome.result().pool());
-    return new VerifiedVm(of(outcome.result(), context), VmResults.changes(outcome.changes()));
+        repository == null
+            ? Verifications.of(context.varve()).verify(spec, request.snapshot())
+            : BackupVerification.run(context, repository, spec, request.snapshot());
+    Verifications.Result result = outcome.result();
+    context.concerns(result.pool());
+    return new VerifiedVm(
+        of(result, repository == null ? result.vm() : spec.vm(), context),
+        VmResults.changes(outcome.changes()));
   }
 
   private static Duration timeout(@Nullable String text) {
@@ -144,9 +151,13 @@ public final class VerificationHandlers {
   }
 
   private static Verification of(Verifications.Result result, OperationContext context) {
+    return of(result, result.vm(), context);
+  }
+
+  private static Verification of(Verifications.Result result, String vm, OperationContext context) {
     return new Verification(
         result.pool(),
-        result.vm(),
+        vm,
         result.snapshot(),
         result.time(),
         result.duration().toNanos() / 1000,

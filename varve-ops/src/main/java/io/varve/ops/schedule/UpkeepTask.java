@@ -14,6 +14,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.recovery.Verifications;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryLocks;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
@@ -205,6 +206,10 @@ final class UpkeepTask {
 
   private List<JobView> replicateAndRunJobs() throws IOException {
     replicate();
+    if (pool == null) {
+      RepositoryLocks.extendAll(
+          context, (repository, e) -> failed(repository, "Object Lock was not extended: ", e));
+    }
     List<JobView> jobs = new ArrayList<>();
     List<String> pools =
         pool != null ? List.of(pool) : varve.pools().list().stream().map(PoolView::name).toList();

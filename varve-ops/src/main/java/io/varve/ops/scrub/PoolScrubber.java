@@ -85,7 +85,9 @@ final class PoolScrubber {
   private List<ReplicaBlocks.Place> places(@Nullable Destination from) {
     return from == null
         ? replicas().stream().map(each -> new ReplicaBlocks.Place(each, false)).toList()
-        : List.of(new ReplicaBlocks.Place(from, false), new ReplicaBlocks.Place(from, true));
+        : from.isRepository()
+            ? List.of(new ReplicaBlocks.Place(from, false))
+            : List.of(new ReplicaBlocks.Place(from, false), new ReplicaBlocks.Place(from, true));
   }
 
   /// Local ones first.

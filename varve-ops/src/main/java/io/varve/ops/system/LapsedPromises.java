@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.RepositoryLock;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
@@ -21,6 +23,7 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryLocks;
 import io.varve.ops.schedule.UpkeepRecord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -69,6 +72,7 @@ public final class LapsedPromises {
     promises.replicas().forEach(found::replica);
     promises.checksums().forEach(found::scrub);
     found.bootTests(promises);
+    RepositoryLocks.states(context).forEach(found::objectLock);
     return found.items;
   }
 
@@ -165,6 +169,21 @@ public final class LapsedPromises {
                 CopyOperations.SEND,
                 Map.of("what", "disk:" + copy.disk(), "to", copy.to())),
             copy.problem() != null || copy.following() || copy.followedElsewhere()));
+  }
+
+  private void objectLock(RepositoryLock lock) {
+    String problem = lock.problem();
+    if (problem != null) {
+      add(
+          AttentionKind.REPLICA_STALE,
+          SubjectKind.REPOSITORY,
+          lock.repository(),
+          problem,
+          Fixes.request(
+              "Try again; a failure prints its own fix: varve repo lock " + lock.repository(),
+              BackupOperations.LOCK_REPOSITORY,
+              Map.of("repository", lock.repository())));
+    }
   }
 
   private void scrub(String pool, IntegrityStatus status) {

@@ -27,6 +27,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.backup.RepositoryLocks;
 import io.varve.ops.machine.VmResults;
 import java.io.File;
 import java.time.Instant;
@@ -81,7 +82,8 @@ public final class Overviews {
         inventory.vms().stream().map(vm -> overview.row(vm, VmResults.disksInPools(vm))).toList(),
         pools,
         attention,
-        unregistered);
+        unregistered,
+        RepositoryLocks.states(context));
   }
 
   private List<PoolSummary> pools() {

@@ -96,7 +96,8 @@ final class Site implements AutoCloseable {
             false,
             null,
             false,
-            failback));
+            failback,
+            null));
   }
 
   /// Call it after a change of the backup host's stored snapshots.

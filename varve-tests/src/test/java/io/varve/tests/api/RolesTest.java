@@ -44,6 +44,8 @@ class RolesTest extends ApiTest {
           unregisterMigratedVm handOverDisks
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
+          addRepository listRepositories removeRepository lockRepository
+          createBackups listBackups checkBackups deleteBackup
           """);
   private static final Set<String> OPERATOR =
       words(

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.backup;
+
+import io.varve.api.Doc;
+import java.util.List;
+
+@Doc("The result of a check.")
+public record CheckedBackups(
+    @Doc("True if there is no problem.") boolean ok,
+    @Doc("The number of backups that were checked.") int backups,
+    @Doc("Data downloaded and verified.") long readBytes,
+    @Doc("What is missing, damaged or not locked.") List<String> problems) {}

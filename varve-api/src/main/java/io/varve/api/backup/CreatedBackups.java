@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.backup;
+
+import io.varve.api.Doc;
+import io.varve.api.copy.FailedTransfer;
+import java.util.List;
+
+@Doc("The results of a backup run.")
+public record CreatedBackups(
+    @Doc("The VMs and disks that were backed up.") List<CreatedBackup> backups,
+    @Doc("The disks that were not.") List<FailedTransfer> failed,
+    @Doc("What was left out, deleted or done differently.") List<String> warnings) {}

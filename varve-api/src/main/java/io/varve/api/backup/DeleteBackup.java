@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.backup;
+
+import io.varve.api.Doc;
+
+@Doc("Deletes a backup. Its data stays until `restic prune`.")
+public record DeleteBackup(
+    @Doc("The repository's name.") String repository,
+    @Doc("The name of the VM or the disk.") String name,
+    @Doc("The name of the snapshot, or at least eight digits of the backup's id.")
+        String snapshot) {}

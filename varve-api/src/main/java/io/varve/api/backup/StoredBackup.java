@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.backup;
+
+import io.varve.api.Doc;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("A backup in a repository.")
+public record StoredBackup(
+    @Doc("The id of its restic snapshot.") String id,
+    @Doc("The name of the VM or the disk.") String name,
+    @Doc("The name of the snapshot.") String snapshot,
+    @Doc("When the snapshot was taken.") Instant taken,
+    @Doc("When the backup was written.") Instant time,
+    @Doc("The raw images in the restic snapshot, such as `vda.raw`.") List<String> files,
+    @Doc("The virtual size of all disks.") long sizeBytes,
+    @Doc("The retention that it was written with; absent if all backups are kept.")
+        @Nullable String keep) {}

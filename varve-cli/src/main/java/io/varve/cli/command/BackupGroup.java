@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.backup.BackupListing;
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CheckBackups;
+import io.varve.api.backup.CheckedBackups;
+import io.varve.api.backup.CreateBackups;
+import io.varve.api.backup.CreatedBackup;
+import io.varve.api.backup.CreatedBackups;
+import io.varve.api.backup.DeleteBackup;
+import io.varve.api.backup.ListBackups;
+import io.varve.api.backup.StoredBackup;
+import io.varve.cli.ExitCode;
+import io.varve.cli.UsageException;
+import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import io.varve.engine.model.Count;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve backup`.
+@Command(
+    name = "backup",
+    description = {
+      "Backs up VMs to a repository (varve repo).",
+      "Restore one with 'varve vm restore repo::NAME/VM --pool POOL', or with restic.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {"  varve backup create shop offsite", "  varve backup list offsite"},
+    subcommands = {
+      BackupGroup.Create.class,
+      BackupGroup.Listing.class,
+      BackupGroup.Check.class,
+      BackupGroup.Delete.class
+    })
+final class BackupGroup {
+  private static String label(StoredBackup backup) {
+    return backup.name() + "@" + backup.snapshot();
+  }
+
+  private static void report(Session session, List<String> problems) {
+    problems.forEach(problem -> session.note("! " + problem));
+    if (!problems.isEmpty()) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  @Command(
+      name = "create",
+      description = {
+        "Backs up a VM, a disk or a pool.",
+        "A backup is one atomic snapshot of a VM, with its definition, UEFI variables and TPM"
+            + " state. Varve takes the snapshot unless nothing has changed, and reads only the"
+            + " blocks that have changed since the previous backup. No backup depends on another"
+            + " one. If the command is interrupted, repeat it.",
+        "",
+        "The retention is stored in the backup, and applies until --keep changes it. The first"
+            + " backup of a VM takes that of its schedule, or keeps all.",
+      },
+      footerHeading = "%nExamples:%n",
+      footer = {
+        "  varve backup create shop offsite",
+        "  varve backup create shop offsite --follow --keep 30d,12m",
+      })
+  static final class Create extends Action {
+    @Parameters(
+        index = "0",
+        paramLabel = "SOURCE",
+        description = "a VM, disk or pool; vm:NAME if the name is ambiguous")
+    String what = "";
+
+    @Parameters(index = "1", paramLabel = "REPO")
+    String repository = "";
+
+    @Option(names = "--follow", description = "also back up on every upkeep")
+    boolean follow;
+
+    @Option(
+        names = "--keep",
+        paramLabel = "RULE",
+        description = "the backups to keep, such as 30d,12m; or all")
+    @Nullable String keep;
+
+    @Option(names = "--no-snapshot", description = "use the newest existing snapshot")
+    boolean noSnapshot;
+
+    @Option(
+        names = "--rate",
+        paramLabel = "SIZE",
+        description = "bytes per second for this run; default: the repository's")
+    @Nullable String rate;
+
+    @Override
+    void run(Session session) {
+      CreatedBackups result =
+          session.call(
+              BackupOperations.CREATE,
+              new CreateBackups(RepoGroup.name(repository), what, follow, noSnapshot, keep, rate));
+      List<String> lines = new ArrayList<>();
+      for (CreatedBackup each : result.backups()) {
+        StoredBackup backup = each.backup();
+        lines.add(
+            "%s: %s %.8s; %s uploaded; keeping %s"
+                .formatted(
+                    label(backup),
+                    each.created() ? "backed up as" : "already backed up as",
+                    backup.id(),
+                    session.size(each.uploadedBytes()),
+                    Objects.requireNonNullElse(backup.keep(), "all")));
+      }
+      result.warnings().forEach(warning -> lines.add("  " + warning));
+      if (follow) {
+        lines.add("upkeep repeats this backup");
+      }
+      session.answer(result, lines);
+      report(
+          session,
+          result.failed().stream()
+              .map(each -> "%s: %s. %s".formatted(each.disk(), each.reason(), each.cure()).strip())
+              .toList());
+    }
+  }
+
+  @Command(
+      name = "list",
+      aliases = "ls",
+      description = "Lists the backups in a repository.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve backup list offsite")
+  static final class Listing extends Action {
+    @Parameters(index = "0", paramLabel = "REPO")
+    String repository = "";
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "VM", description = "a name or pattern")
+    @Nullable String match;
+
+    @Mixin AsOf asOf = new AsOf();
+
+    @Override
+    void run(Session session) {
+      BackupListing listing =
+          session.call(
+              BackupOperations.LIST,
+              new ListBackups(RepoGroup.name(repository), match, asOf.time(session)));
+      Table table =
+          new Table(
+              Column.left("BACKUP"),
+              Column.left("ID"),
+              Column.left("TAKEN"),
+              Column.right("DISKS"),
+              Column.right("SIZE"));
+      for (StoredBackup each : listing.backups()) {
+        table.row(
+            label(each),
+            each.id().substring(0, 8),
+            session.time(each.taken()),
+            each.files().size(),
+            session.size(each.sizeBytes()));
+      }
+      session.answer(listing, table, "no backups");
+      report(session, listing.problems());
+    }
+  }
+
+  @Command(
+      name = "check",
+      description = {
+        "Checks that backups can be restored.",
+        "It checks that every chunk is in an existing pack and, for a repository with --lock, that"
+            + " every object is locked. 'restic check' also covers unused data.",
+      },
+      footerHeading = "%nExamples:%n",
+      footer = {"  varve backup check offsite", "  varve backup check offsite shop --read-data"})
+  static final class Check extends Action {
+    @Parameters(index = "0", paramLabel = "REPO")
+    String repository = "";
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "VM", description = "a name or pattern")
+    @Nullable String match;
+
+    @Option(names = "--read-data", description = "also download and verify the data")
+    boolean readData;
+
+    @Mixin AsOf asOf = new AsOf();
+
+    @Override
+    void run(Session session) {
+      CheckedBackups result =
+          session.call(
+              BackupOperations.CHECK,
+              new CheckBackups(RepoGroup.name(repository), match, readData, asOf.time(session)));
+      session.answer(
+          result,
+          "%s checked%s: %s"
+              .formatted(
+                  Count.of(result.backups(), "backup"),
+                  readData ? ", " + session.size(result.readBytes()) + " read" : "",
+                  result.ok()
+                      ? "no problems found"
+                      : Count.of(result.problems().size(), "problem")));
+      report(session, result.problems());
+    }
+  }
+
+  @Command(
+      name = "delete",
+      aliases = "rm",
+      description = {
+        "Deletes a backup.",
+        "Its space is freed by 'restic prune'. Under Object Lock, --as-of still finds it until its"
+            + " lock ends.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve backup delete offsite shop@nightly")
+  static final class Delete extends Action {
+    @Parameters(index = "0", paramLabel = "REPO")
+    String repository = "";
+
+    @Parameters(index = "1", paramLabel = "VM@SNAP", description = "or VM@ID, from the list")
+    String backup = "";
+
+    @Override
+    void run(Session session) throws IOException {
+      String[] parts = backup.split("@", -1);
+      if (parts.length != 2 || parts[0].isEmpty() || parts[1].isEmpty()) {
+        throw new UsageException(
+            "'" + backup + "' does not name a backup", "write VM@SNAPSHOT or VM@ID");
+      }
+      String name = RepoGroup.name(repository);
+      if (session.confirmed("Deletes the backup %s from '%s'.".formatted(backup, name))) {
+        StoredBackup deleted =
+            session.call(BackupOperations.DELETE, new DeleteBackup(name, parts[0], parts[1]));
+        session.answer(deleted, "%s: backup %.8s deleted".formatted(label(deleted), deleted.id()));
+      }
+    }
+  }
+}

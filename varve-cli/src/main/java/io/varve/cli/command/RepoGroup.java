@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.api.backup.AddRepository;
+import io.varve.api.backup.AddedRepository;
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.BackupRepository;
+import io.varve.api.backup.ListRepositories;
+import io.varve.api.backup.NameRepository;
+import io.varve.cli.Terminal;
+import io.varve.cli.UsageException;
+import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve repo`: the repositories that backups are written to.
+@Command(
+    name = "repo",
+    description = {
+      "Manages backup repositories: encrypted, in restic's format, in an S3 bucket or a directory.",
+      "Commands that take a replica's pool also take repo::NAME.",
+    },
+    footerHeading = "%nExample:%n",
+    footer = "  varve repo add offsite /srv/backups --password-file backup.password",
+    subcommands = {
+      RepoGroup.Add.class,
+      RepoGroup.Listing.class,
+      RepoGroup.Lock.class,
+      RepoGroup.Remove.class
+    })
+final class RepoGroup {
+  /// Accepts `NAME` and `repo::NAME`.
+  static String name(String text) {
+    return text.replaceFirst("^repo::", "");
+  }
+
+  private static String locked(Session session, BackupRepository repository) {
+    Instant until = repository.lockedUntil();
+    return until == null ? "-" : session.time(until);
+  }
+
+  @Command(
+      name = "add",
+      description = {
+        "Adds a repository, and creates it if the location is empty.",
+        "LOCATION is a directory, or s3:https://HOST/BUCKET[/PREFIX]. The password is read from"
+            + " --password-file, RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, and the credentials from"
+            + " --credentials, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The home stores the"
+            + " repository's master key and the credentials.",
+        "",
+        "With --lock, every object stays under Object Lock in compliance mode for at least that"
+            + " time. Nobody can delete it earlier, and it is billed until then.",
+        "",
+        "Repeat the command to change a setting or the credentials.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve repo add offsite /srv/backups --password-file backup.password")
+  static final class Add extends Action {
+    private static final int LARGEST_FILE = 512 << 10;
+
+    @Parameters(index = "0", paramLabel = "NAME")
+    String name = "";
+
+    @Parameters(index = "1", paramLabel = "LOCATION")
+    String location = "";
+
+    @Option(names = "--password-file", paramLabel = "FILE", description = "contains the password")
+    @Nullable Path passwordFile;
+
+    @Option(
+        names = "--credentials",
+        paramLabel = "FILE",
+        description = "has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
+    @Nullable Path credentialsFile;
+
+    @Option(names = "--region", paramLabel = "NAME", description = "the bucket's region")
+    @Nullable String region;
+
+    @Option(
+        names = "--cacert",
+        paramLabel = "FILE",
+        description = "trust only these PEM certificates for the bucket")
+    @Nullable Path certificates;
+
+    @Option(
+        names = "--lock",
+        paramLabel = "TIME",
+        description = "the period of Object Lock, such as 30d; or none")
+    @Nullable String lock;
+
+    @Option(
+        names = "--rate",
+        paramLabel = "SIZE",
+        description = "limit uploads to this many bytes per second; 0 for no limit")
+    @Nullable String rate;
+
+    @Mixin AsOf asOf = new AsOf();
+
+    @Override
+    void run(Session session) throws IOException {
+      boolean remote = location.matches("(?s)[a-z0-9]+:.*");
+      AddRepository request =
+          new AddRepository(
+              name(name),
+              remote ? location : session.serverPath(Path.of(location)),
+              password(session.terminal()),
+              credentials(session.terminal(), remote),
+              certificates == null ? null : read(certificates),
+              region,
+              lock,
+              rate,
+              asOf.time(session));
+      if (lock != null
+          && remote
+          && !lock.matches("none|0")
+          && !session.confirmed(
+              "Nobody can delete a locked object for %s or up to a third longer, and it is billed until then."
+                  .formatted(lock))) {
+        return;
+      }
+      AddedRepository added = session.call(BackupOperations.ADD_REPOSITORY, request);
+      session.answer(added, report(session, added));
+    }
+
+    private static List<String> report(Session session, AddedRepository added) {
+      BackupRepository repository = added.repository();
+      Instant asOf = repository.asOf();
+      List<String> lines = new ArrayList<>();
+      lines.add(
+          "repository %s: %s %s"
+              .formatted(
+                  repository.name(),
+                  added.created() ? "created in" : "uses",
+                  repository.location()));
+      if (asOf != null) {
+        lines.add("  read-only, as of " + session.time(asOf));
+        return lines;
+      }
+      if (repository.lock() != null) {
+        lines.add("  the server enforces Object Lock; the period is " + repository.lock());
+        lines.add("  locked data cannot be deleted, and is billed until its lock ends");
+      }
+      lines.add(
+          repository.location().startsWith("/")
+              ? "  keep the password away from this host; a restore needs it"
+              : "  keep the location, the credentials and the password away from this host;");
+      if (!repository.location().startsWith("/")) {
+        lines.add("  a restore needs all three");
+      }
+      return lines;
+    }
+
+    /// Like restic, it ignores the white space around a password in a file.
+    private @Nullable String password(Terminal terminal) throws IOException {
+      String named = terminal.variable("RESTIC_PASSWORD_FILE");
+      Path file = passwordFile != null ? passwordFile : named.isEmpty() ? null : Path.of(named);
+      if (file != null) {
+        return read(file).replaceFirst("^\uFEFF", "").replaceAll("(?U)\\A\\s+|\\s+\\z", "");
+      }
+      String password = terminal.variable("RESTIC_PASSWORD");
+      return password.isEmpty() ? null : password;
+    }
+
+    private @Nullable String credentials(Terminal terminal, boolean remote) throws IOException {
+      if (credentialsFile != null) {
+        return read(credentialsFile);
+      }
+      return !remote || terminal.variable("AWS_ACCESS_KEY_ID").isEmpty()
+          ? null
+          : Stream.of("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
+              .map(variable -> variable + "=" + terminal.variable(variable))
+              .collect(Collectors.joining("\n"));
+    }
+
+    private static String read(Path file) throws IOException {
+      try (InputStream in = Files.newInputStream(file)) {
+        byte[] bytes = in.readNBytes(LARGEST_FILE + 1);
+        String text = new String(bytes, UTF_8);
+        if (bytes.length > LARGEST_FILE || !Arrays.equals(bytes, text.getBytes(UTF_8))) {
+          throw new UsageException(file + " is not a small text file", "save it as UTF-8");
+        }
+        return text;
+      }
+    }
+  }
+
+  @Command(
+      name = "list",
+      aliases = "ls",
+      description = "Lists the repositories.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve repo list")
+  static final class Listing extends Action {
+    @Override
+    void run(Session session) {
+      List<BackupRepository> all =
+          session.call(BackupOperations.LIST_REPOSITORIES, new ListRepositories());
+      Table table =
+          new Table(
+              Column.left("NAME"),
+              Column.left("LOCATION"),
+              Column.left("LOCK"),
+              Column.left("LOCKED UNTIL"));
+      for (BackupRepository each : all) {
+        Instant asOf = each.asOf();
+        table.row(
+            each.name(),
+            each.location() + (asOf == null ? "" : " as of " + session.time(asOf)),
+            Objects.requireNonNullElse(each.lock(), "-"),
+            locked(session, each));
+      }
+      session.answer(all, table, "no repositories yet: varve repo add --help");
+      all.stream()
+          .filter(each -> each.problem() != null)
+          .forEach(each -> session.note("! %s: %s".formatted(each.name(), each.problem())));
+    }
+  }
+
+  @Command(
+      name = "lock",
+      description = {
+        "Puts all objects under Object Lock, and extends the locks that are due.",
+        "Run it after restic prune, which writes objects without a lock. Backups and upkeep do the"
+            + " same. Without a name, it covers every repository that was added with --lock.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve repo lock")
+  static final class Lock extends Action {
+    @Parameters(arity = "0..1", paramLabel = "NAME")
+    @Nullable String name;
+
+    @Override
+    void run(Session session) {
+      List<String> names =
+          name != null
+              ? List.of(name(name))
+              : session.call(BackupOperations.LIST_REPOSITORIES, new ListRepositories()).stream()
+                  .filter(each -> each.lock() != null && each.asOf() == null)
+                  .map(BackupRepository::name)
+                  .toList();
+      List<BackupRepository> locked =
+          names.stream()
+              .map(each -> session.call(BackupOperations.LOCK_REPOSITORY, new NameRepository(each)))
+              .toList();
+      session.answer(
+          locked,
+          locked.isEmpty()
+              ? List.of("no repository was added with --lock")
+              : locked.stream()
+                  .map(each ->
+                      "repository %s: locked until %s"
+                          .formatted(each.name(), locked(session, each)))
+                  .toList());
+    }
+  }
+
+  @Command(
+      name = "remove",
+      aliases = "rm",
+      description = {
+        "Removes a repository from this host.",
+        "Its backups stay, but their locks are no longer extended. Adding it again needs the"
+            + " password.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve repo remove offsite")
+  static final class Remove extends Action {
+    @Parameters(index = "0", paramLabel = "NAME")
+    String name = "";
+
+    @Override
+    void run(Session session) throws IOException {
+      if (session.confirmed(
+          "Deletes this host's key for '%s'. Only the password can then open its backups."
+              .formatted(name(name)))) {
+        BackupRepository removed =
+            session.call(BackupOperations.REMOVE_REPOSITORY, new NameRepository(name(name)));
+        session.answer(
+            removed,
+            "repository %s removed; its backups stay in %s"
+                .formatted(removed.name(), removed.location()));
+      }
+    }
+  }
+}

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import io.varve.api.ApiException;
+import io.varve.api.backup.BackupListing;
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CheckBackups;
+import io.varve.api.backup.CheckedBackups;
+import io.varve.api.backup.CreateBackups;
+import io.varve.api.backup.CreatedBackup;
+import io.varve.api.backup.CreatedBackups;
+import io.varve.api.backup.DeleteBackup;
+import io.varve.api.backup.ListBackups;
+import io.varve.api.backup.StoredBackup;
+import io.varve.api.copy.SendDisks;
+import io.varve.api.copy.Transfer;
+import io.varve.api.copy.Transfers;
+import io.varve.backup.Backup;
+import io.varve.backup.BackupCheck;
+import io.varve.backup.BackupList;
+import io.varve.backup.Manifest;
+import io.varve.backup.Repository;
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.Keep;
+import io.varve.ops.Handlers;
+import io.varve.ops.NameFilter;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.peer.Destination;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+/// The handlers of [BackupOperations].
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+public final class BackupHandlers {
+  private BackupHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(BackupOperations.ADD_REPOSITORY, RepositoryHandlers::add);
+    handlers.add(
+        BackupOperations.LIST_REPOSITORIES, (_, context) -> RepositoryHandlers.list(context));
+    handlers.add(BackupOperations.REMOVE_REPOSITORY, RepositoryHandlers::remove);
+    handlers.add(BackupOperations.LOCK_REPOSITORY, RepositoryHandlers::lock);
+    handlers.add(BackupOperations.CREATE, BackupHandlers::create);
+    handlers.add(BackupOperations.LIST, BackupHandlers::list);
+    handlers.add(BackupOperations.CHECK, BackupHandlers::check);
+    handlers.add(BackupOperations.DELETE, BackupHandlers::delete);
+  }
+
+  private static CreatedBackups create(CreateBackups request, OperationContext context)
+      throws IOException {
+    Destination to = Destination.ofRepository(request.repository());
+    RepositoryAccess.writable(context, to);
+    List<CreatedBackup> backups = new ArrayList<>();
+    Transfers transfers =
+        CopyHandlers.send(
+            new SendDisks(
+                request.what(), to.toString(), request.follow(), request.noSnapshot(), null, false),
+            new RepositoryTarget.Options(
+                checkedKeep(request.keep()),
+                RepositoryHandlers.rate(request.rate()),
+                true,
+                written -> backups.add(of(written))),
+            context);
+    List<String> warnings = new ArrayList<>();
+    for (Transfer transfer : transfers.copies()) {
+      warnings.addAll(transfer.warnings());
+      if (!transfer.upToDate()) {
+        warnings.add(
+            "changes of %s after @%s are not backed up"
+                .formatted(transfer.disk(), transfer.snapshot()));
+      }
+    }
+    warnings.addAll(transfers.warnings());
+    return new CreatedBackups(backups, transfers.failed(), warnings);
+  }
+
+  private static @Nullable String checkedKeep(@Nullable String keep) {
+    String cure = "write: `keep` 30d,12m, or `keep` all";
+    try {
+      if (keep != null && !keep.equals(RepositoryTarget.KEEP_ALL) && Keep.parse(keep).isNone()) {
+        throw ApiException.usage("`keep` must keep at least one backup", cure);
+      }
+      return keep;
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage("`keep`: " + e.getMessage(), cure);
+    }
+  }
+
+  private static BackupListing list(ListBackups request, OperationContext context)
+      throws IOException {
+    try (Repository repository =
+        RepositoryAccess.open(context, request.repository(), request.asOf())) {
+      BackupList list = repository.list();
+      return new BackupListing(
+          list.backups().stream()
+              .filter(matching(request.match()))
+              .map(BackupHandlers::of)
+              .toList(),
+          list.damage());
+    }
+  }
+
+  private static Predicate<Backup> matching(@Nullable String match) {
+    NameFilter filter = new NameFilter(match);
+    return backup -> filter.matches(backup.manifest().name());
+  }
+
+  private static CheckedBackups check(CheckBackups request, OperationContext context)
+      throws IOException {
+    try (Repository repository =
+        RepositoryAccess.open(context, request.repository(), request.asOf())) {
+      BackupCheck.Result result = repository.check(matching(request.match()), request.readData());
+      List<String> problems = new ArrayList<>(result.problems());
+      if (result.backups() == 0) {
+        problems.add("there is no backup to check");
+      }
+      return new CheckedBackups(problems.isEmpty(), result.backups(), result.readBytes(), problems);
+    }
+  }
+
+  private static StoredBackup delete(DeleteBackup request, OperationContext context)
+      throws IOException {
+    Destination place = Destination.ofRepository(request.repository());
+    try (Repository repository =
+        RepositoryAccess.open(context, RepositoryAccess.writable(context, place))) {
+      BackupList list = repository.list();
+      Backup backup = list.select(request.name(), request.snapshot());
+      repository.delete(backup);
+      if (list.of(backup.manifest().source()).getLast().equals(backup)) {
+        recordLoss(backup, place.toString(), context);
+      }
+      return of(backup);
+    }
+  }
+
+  /// The status must not go on showing the deleted backup as the newest one.
+  private static void recordLoss(Backup backup, String label, OperationContext context) {
+    Copies copies = context.varve().copies();
+    for (CopyView copy : copies.list((_, why) -> context.warn(why.reason()))) {
+      DiskAddress disk = DiskAddress.parseDisk(copy.disk());
+      if (!copy.to().equals(label)) {
+        continue;
+      }
+      UUID id = context.varve().disks().show(disk).id();
+      if (backup.manifest().disks().stream().anyMatch(each -> each.id().equals(id))) {
+        if (copy.following() || copy.followedElsewhere()) {
+          copies.failed(disk, label, "the newest backup was deleted");
+        } else {
+          copies.forget(disk, label);
+        }
+      }
+    }
+  }
+
+  private static CreatedBackup of(Repository.Written written) {
+    return new CreatedBackup(
+        of(written.backup()),
+        written.stored().isNew(),
+        written.stored().bytes().values().stream().mapToLong(Long::longValue).sum(),
+        written.expired().stream().map(BackupHandlers::of).toList());
+  }
+
+  private static StoredBackup of(Backup backup) {
+    Manifest manifest = backup.manifest();
+    return new StoredBackup(
+        backup.id(),
+        manifest.name(),
+        manifest.snapshot(),
+        manifest.taken(),
+        backup.time(),
+        manifest.disks().stream().map(Manifest.Disk::file).toList(),
+        manifest.disks().stream().mapToLong(disk -> disk.snapshot().size()).sum(),
+        Objects.toString(manifest.keep(), null));
+  }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import io.varve.api.Permission;
+import io.varve.backup.Backup;
+import io.varve.backup.BackupList;
+import io.varve.backup.Repositories;
+import io.varve.backup.Repository;
+/// Opens the repositories of a request's home.
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.ops.OperationContext;
+import io.varve.ops.auth.Authorization;
+import io.varve.ops.peer.Destination;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+public final class RepositoryAccess {
+  private RepositoryAccess() {}
+
+  static Repositories of(OperationContext context) {
+    return new Repositories(context.home());
+  }
+
+  /// @param asOf null for the repository's own setting
+  static Repository open(OperationContext context, String name, @Nullable Instant asOf)
+      throws IOException {
+    Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
+    Repositories.Entry entry = of(context).get(name);
+    return open(context, entry.with(entry.settings().withAsOf(asOf)));
+  }
+
+  static Repository open(OperationContext context, Repositories.Entry entry) throws IOException {
+    Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
+    return Repository.open(of(context), entry, environment(context));
+  }
+
+  static Repository.Environment environment(OperationContext context) throws IOException {
+    String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+    return new Repository.Environment(context.clock(), host, context::progress, context::warn);
+  }
+
+  /// Fails unless backups can be written to the repository.
+  public static void requireWritable(OperationContext context, Destination place)
+      throws IOException {
+    open(context, writable(context, place)).close();
+  }
+
+  static Repositories.Entry writable(OperationContext context, Destination place)
+      throws IOException {
+    if (place.disk() != null) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "a backup has the name of its VM or disk",
+          "Name only the repository: " + Destination.ofRepository(place.pool()));
+    }
+    Repositories.Entry entry = of(context).get(place.pool());
+    if (entry.settings().asOf() != null) {
+      throw new RefusedException(
+          ProblemCode.READ_ONLY,
+          "repository '%s' was added with --as-of, and is read-only".formatted(entry.name()),
+          "Write backups to another repository.");
+    }
+    return entry;
+  }
+
+  /// Reads all backups of a repository.
+  public static ReplicaReader read(OperationContext context, Destination place) throws IOException {
+    return read(
+        open(context, place.pool(), null),
+        list -> {
+          list.damage().forEach(context::warn);
+          return list.backups();
+        });
+  }
+
+  /// Reads the one backup that has a snapshot of a disk.
+  public static ReplicaReader readDisk(
+      OperationContext context, Destination place, String disk, String snapshot)
+      throws IOException {
+    return read(
+        open(context, place.pool(), null), list -> List.of(list.selectDisk(disk, snapshot)));
+  }
+
+  /// Closes the repository if that fails.
+  static ReplicaReader read(Repository repository, Function<BackupList, List<Backup>> selection) {
+    try {
+      return repository.reader(selection.apply(repository.list()));
+    } catch (RuntimeException e) {
+      repository.close();
+      throw e;
+    }
+  }
+}

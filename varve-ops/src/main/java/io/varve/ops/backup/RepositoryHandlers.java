@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import io.varve.api.ApiException;
+import io.varve.api.backup.AddRepository;
+import io.varve.api.backup.AddedRepository;
+import io.varve.api.backup.BackupRepository;
+import io.varve.api.backup.NameRepository;
+import io.varve.backup.Repositories;
+import io.varve.backup.Repository;
+import io.varve.backup.RepositorySettings;
+import io.varve.backup.store.S3Credentials;
+import io.varve.backup.store.S3Location;
+import io.varve.backup.store.S3Store;
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.TimeSpan;
+/// The handlers that add, list, lock and remove repositories.
+import io.varve.image.words.ShellWord;
+import io.varve.ops.Fields;
+import io.varve.ops.OperationContext;
+import io.varve.ops.peer.Destination;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+final class RepositoryHandlers {
+  /// A mistyped period could not be undone.
+  private static final Duration LONGEST_LOCK = Duration.ofDays(3660);
+
+  private static final Duration SHORTEST_LOCK = Duration.ofHours(1);
+
+  private RepositoryHandlers() {}
+
+  static AddedRepository add(AddRepository request, OperationContext context) throws IOException {
+    String name = Names.check("repository", request.repository());
+    Repositories home = RepositoryAccess.of(context);
+    Repositories.Entry known = home.has(name) ? home.get(name) : null;
+    RepositorySettings settings = settings(request, known == null ? null : known.settings());
+    if (known != null && !known.settings().location().equals(settings.location())) {
+      throw new AlreadyExistsException(
+          ProblemCode.REPOSITORY_EXISTS,
+          "repository '%s' is at %s".formatted(name, known.settings().location()),
+          "Choose another name, or remove it first: varve repo remove " + name);
+    }
+    String password = request.password();
+    if (password == null ? known == null : password.isEmpty()) {
+      throw ApiException.usage(
+          "a repository needs a password that is not empty",
+          "put it into a file for --password-file, or into RESTIC_PASSWORD");
+    }
+    Repository.Added added =
+        Repository.add(name, settings, password, known, RepositoryAccess.environment(context));
+    if (known != null && !known.id().equals(added.entry().id())) {
+      throw new AlreadyExistsException(
+          ProblemCode.REPOSITORY_EXISTS,
+          "%s now has another repository than '%s'".formatted(settings.location(), name),
+          "To use that one, remove the old one first: varve repo remove " + name);
+    }
+    home.put(added.entry());
+    if (RepositoryLocks.isLocked(added.entry())) {
+      RepositoryLocks.extend(context, added.entry());
+    }
+    return new AddedRepository(describe(added.entry(), context), added.created());
+  }
+
+  private static RepositorySettings settings(
+      AddRepository request, @Nullable RepositorySettings known) {
+    Duration lock =
+        request.lock() == null && known != null
+            ? known.lock()
+            : Fields.duration("lock", request.lock());
+    if (lock != null && lock.isZero()) {
+      lock = null;
+    }
+    if (lock != null && (lock.compareTo(SHORTEST_LOCK) < 0 || lock.compareTo(LONGEST_LOCK) > 0)) {
+      throw ApiException.usage("`lock` must be between an hour and ten years", "write: `lock` 30d");
+    }
+    long rate = Objects.requireNonNullElse(rate(request.rate()), known == null ? 0L : known.rate());
+    Instant asOf = request.asOf() == null && known != null ? known.asOf() : request.asOf();
+    if (request.location().startsWith(S3Location.SCHEME)) {
+      S3Store.Settings s3 = s3(request, known == null ? null : known.s3());
+      return new RepositorySettings(s3.location().toString(), s3, lock, rate, asOf);
+    }
+    if (!request.location().startsWith("/") || request.location().indexOf(0) >= 0) {
+      throw ApiException.usage(
+          "the location must be an absolute path or an S3 bucket",
+          "write /PATH or s3:https://HOST/BUCKET");
+    }
+    if (request.credentials() != null
+        || request.certificates() != null
+        || request.region() != null) {
+      throw ApiException.usage(
+          "a directory has no credentials, certificates or region", "omit those options");
+    }
+    return new RepositorySettings(
+        Path.of(request.location()).normalize().toString(), null, lock, rate, asOf);
+  }
+
+  static @Nullable Long rate(@Nullable String text) {
+    Long rate = Fields.size("rate", text);
+    if (rate != null && rate != 0 && rate < RepositorySettings.LOWEST_RATE) {
+      throw ApiException.usage(
+          "`rate` must be at least 64K, or 0 for no limit", "write: `rate` 10M");
+    }
+    return rate;
+  }
+
+  private static S3Store.Settings s3(AddRepository request, S3Store.@Nullable Settings known) {
+    S3Location location = S3Location.parse(request.location());
+    String given = request.credentials();
+    S3Credentials credentials =
+        given != null ? S3Credentials.parse(given) : known == null ? null : known.credentials();
+    if (credentials == null) {
+      throw ApiException.usage(
+          "a bucket needs credentials",
+          "put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into a file for --credentials, or into"
+              + " the environment");
+    }
+    String region =
+        Objects.requireNonNullElse(
+            request.region(), known == null ? location.defaultRegion() : known.region());
+    if (!region.matches("[a-zA-Z0-9][a-zA-Z0-9-]{0,62}")) {
+      throw ApiException.usage("`region` is not the name of a region", "write: `region` us-east-1");
+    }
+    return new S3Store.Settings(
+        location,
+        region,
+        credentials,
+        request.certificates() == null && known != null
+            ? known.certificates()
+            : request.certificates());
+  }
+
+  static List<BackupRepository> list(OperationContext context) throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    List<BackupRepository> all = new ArrayList<>();
+    for (String name : home.names()) {
+      all.add(describe(home.get(name), context));
+    }
+    return all;
+  }
+
+  static BackupRepository lock(NameRepository request, OperationContext context)
+      throws IOException {
+    Repositories.Entry entry =
+        RepositoryAccess.writable(context, Destination.ofRepository(request.repository()));
+    if (!RepositoryLocks.isLocked(entry)) {
+      throw new RefusedException(
+          ProblemCode.NOT_LOCKED,
+          "repository '%s' has no period for Object Lock".formatted(entry.name()),
+          "Repeat varve repo add with --lock.");
+    }
+    RepositoryLocks.extend(context, entry);
+    return describe(entry, context);
+  }
+
+  static BackupRepository remove(NameRepository request, OperationContext context)
+      throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    Repositories.Entry entry = home.get(request.repository());
+    String label = Destination.ofRepository(entry.name()).toString();
+    Copies copies = context.varve().copies();
+    for (Copies.Followed followed : copies.followed()) {
+      if (followed.to().equals(label)) {
+        throw new RefusedException(
+            ProblemCode.CONFLICT,
+            "upkeep backs up %s to '%s'".formatted(followed.what(), entry.name()),
+            "End that first: varve replica forget %s %s"
+                .formatted(ShellWord.of(followed.what()), label));
+      }
+    }
+    for (CopyView copy : copies.list()) {
+      if (copy.to().equals(label) && !copy.followedElsewhere()) {
+        copies.forget(DiskAddress.parseDisk(copy.disk()), label);
+      }
+    }
+    BackupRepository removed = describe(entry, context);
+    home.remove(entry);
+    return removed;
+  }
+
+  private static BackupRepository describe(Repositories.Entry entry, OperationContext context)
+      throws IOException {
+    RepositorySettings settings = entry.settings();
+    Duration lock = settings.lock();
+    return new BackupRepository(
+        entry.name(),
+        settings.location(),
+        entry.id(),
+        lock == null ? null : TimeSpan.text(lock),
+        RepositoryAccess.of(context).lockedUntil(entry),
+        settings.rate(),
+        settings.asOf(),
+        RepositoryLocks.problem(context, entry));
+  }
+}

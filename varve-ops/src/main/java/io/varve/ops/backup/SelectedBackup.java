@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import io.varve.backup.Repository;
+/// The one backup that a restore reads. A reader lists only this one, or the restore would copy all
+/// others as its history. The text form is stored as the source of an unfinished restore.
+///
+/// @param asOf null for the repository's own setting
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.ops.OperationContext;
+import io.varve.ops.peer.Destination;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+public record SelectedBackup(String repository, String id, @Nullable Instant asOf) {
+  private static final Pattern TEXT = Pattern.compile("repo::([^?]+)\\?id=(\\w+)(?:&as-of=(.+))?");
+
+  /// @param selector see [BackupList#select]
+  public static SelectedBackup select(
+      OperationContext context,
+      String repository,
+      String name,
+      @Nullable String selector,
+      @Nullable Instant asOf)
+      throws IOException {
+    try (Repository opened = RepositoryAccess.open(context, repository, asOf)) {
+      return new SelectedBackup(repository, opened.list().select(name, selector).id(), asOf);
+    }
+  }
+
+  /// Null if the source is not a backup.
+  public static @Nullable SelectedBackup parse(String source) {
+    Matcher parts = TEXT.matcher(source);
+    return parts.matches()
+        ? new SelectedBackup(
+            parts.group(1),
+            parts.group(2),
+            parts.group(3) == null ? null : Instant.parse(parts.group(3)))
+        : null;
+  }
+
+  public ReplicaReader read(OperationContext context) throws IOException {
+    return RepositoryAccess.read(
+        RepositoryAccess.open(context, repository, asOf),
+        list ->
+            List.of(
+                list.backups().stream()
+                    .filter(each -> each.id().equals(id))
+                    .findFirst()
+                    .orElseThrow(() ->
+                        new NotFoundException(
+                            ProblemCode.SNAPSHOT_NOT_FOUND,
+                            "the backup %.8s in '%s' was deleted or is damaged"
+                                .formatted(id, repository),
+                            "Restore another one, after --abort if this restore has begun."))));
+  }
+
+  @Override
+  public String toString() {
+    return Destination.ofRepository(repository)
+        + "?id="
+        + id
+        + (asOf == null ? "" : "&as-of=" + asOf);
+  }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.files;
+
+import io.varve.engine.VarveException;
+/// A disk in a backup, read-only. Thread-safe.
+import io.varve.engine.replica.ReplicaDisk;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.SnapshotContent;
+import io.varve.nbd.Export;
+import io.varve.ops.OperationContext;
+import io.varve.ops.backup.RepositoryAccess;
+import io.varve.ops.peer.Destination;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+final class BackupExport implements Export {
+  private final ReplicaReader reader;
+  private final SnapshotContent content;
+  private volatile @Nullable VarveException failure;
+
+  /// @param disk its name in the backup
+  BackupExport(OperationContext context, Destination repository, String disk, String snapshot)
+      throws IOException {
+    this.reader = RepositoryAccess.readDisk(context, repository, disk, snapshot);
+    try {
+      ReplicaDisk stored = reader.list().disk(disk).orElseThrow();
+      this.content = reader.open(disk, stored.snapshots().getFirst().id());
+    } catch (RuntimeException e) {
+      reader.close();
+      throw e;
+    }
+  }
+
+  @Override
+  public long size() {
+    return content.size();
+  }
+
+  @Override
+  public boolean readOnly() {
+    return true;
+  }
+
+  @Override
+  public void read(long offset, ByteBuffer dst) throws IOException {
+    try {
+      content.read(offset, dst);
+    } catch (VarveException e) {
+      failure = e;
+      throw new IOException(e.reason(), e);
+    }
+  }
+
+  /// Throws the failure of an earlier read, which a file system's tool may have ignored or hidden.
+  void requireNoFailure() {
+    VarveException failed = failure;
+    if (failed != null) {
+      throw failed;
+    }
+  }
+
+  @Override
+  public void write(long offset, ByteBuffer src) {
+    throw new UnsupportedOperationException("read-only");
+  }
+
+  @Override
+  public boolean zero(long offset, long length, boolean mayPunch, boolean onlyFast) {
+    throw new UnsupportedOperationException("read-only");
+  }
+
+  @Override
+  public void trim(long offset, long length) {
+    throw new UnsupportedOperationException("read-only");
+  }
+
+  @Override
+  public void flush() {}
+
+  @Override
+  public void close() {
+    content.close();
+    reader.close();
+  }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+/// An HTTP proxy in front of an S3 server on the loopback interface, which answers some requests
+/// with an error instead.
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+final class FaultyProxy implements AutoCloseable {
+  private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
+
+  private final ServerSocket socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+  private final int target;
+
+  /// From a request line to an [#error], or to null to pass the request on.
+  volatile UnaryOperator<String> fault = _ -> null;
+
+  FaultyProxy(int target) throws IOException {
+    this.target = target;
+    Thread.ofPlatform().daemon().start(this::accept);
+  }
+
+  String location(String bucket) {
+    return "s3:http://127.0.0.1:" + socket.getLocalPort() + "/" + bucket;
+  }
+
+  static String error(int status, String code, String message) {
+    String body = "<Error><Code>%s</Code><Message>%s</Message></Error>".formatted(code, message);
+    return "HTTP/1.1 %d Error\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
+        .formatted(status, body.length(), body);
+  }
+
+  private void accept() {
+    try {
+      while (true) {
+        Socket client = socket.accept();
+        Thread.ofPlatform().daemon().start(() -> serve(client));
+      }
+    } catch (IOException _) {
+      // The proxy was closed.
+    }
+  }
+
+  private void serve(Socket client) {
+    try (client) {
+      InputStream in = client.getInputStream();
+      StringBuilder head = new StringBuilder();
+      while (head.indexOf("\r\n\r\n", head.length() - 4) < 0) {
+        int next = in.read();
+        if (next < 0) {
+          return;
+        }
+        head.append((char) next);
+      }
+      Matcher length = LENGTH.matcher(head);
+      byte[] body = in.readNBytes(length.find() ? Integer.parseInt(length.group(1)) : 0);
+      String error = fault.apply(head.substring(0, head.indexOf("\r\n")));
+      if (error != null) {
+        client.getOutputStream().write(error.getBytes(UTF_8));
+        return;
+      }
+      try (Socket server = new Socket(InetAddress.getLoopbackAddress(), target)) {
+        String closing =
+            head.toString()
+                .replaceAll("(?i)\r\nconnection: [^\r]*", "")
+                .replace("\r\n\r\n", "\r\nConnection: close\r\n\r\n");
+        server.getOutputStream().write(closing.getBytes(UTF_8));
+        server.getOutputStream().write(body);
+        server.getInputStream().transferTo(client.getOutputStream());
+      }
+    } catch (IOException _) {
+      // The client has abandoned its request.
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    socket.close();
+  }
+}

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import static io.varve.ops.OpsBed.refusal;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CreatedBackup;
+import io.varve.api.backup.NameRepository;
+import io.varve.api.backup.StoredBackup;
+import io.varve.api.metrics.Gauge;
+import io.varve.api.metrics.MetricsOperations;
+import io.varve.api.metrics.ReadMetrics;
+import io.varve.testkit.Restic;
+import io.varve.testkit.S3Server;
+import io.varve.testkit.Suite;
+import io.varve.testkit.ToolRun;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Backups on a real S3 server. See [S3Server] for the choice of the server.
+@Tag("slow")
+class S3BackupIT {
+  private static final int MIB = 1 << 20;
+
+  @TempDir static Path serverFolder;
+  private static S3Server server;
+
+  @TempDir Path folder;
+  private BackupBed bed;
+
+  @BeforeAll
+  static void start() throws IOException {
+    server = new S3Server(serverFolder);
+  }
+
+  @AfterAll
+  static void stop() {
+    if (server != null) {
+      server.close();
+    }
+  }
+
+  @BeforeEach
+  void createDisk() throws IOException {
+    bed = new BackupBed(folder.resolve("a"));
+    bed.createDisk("shop", 64 * MIB);
+    bed.write("shop", 0, 2 * MIB);
+    bed.snapshot("shop", "monday");
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+  }
+
+  private Instant lock() {
+    return bed.ops
+        .call(BackupOperations.LOCK_REPOSITORY, new NameRepository(BackupBed.REPO))
+        .lockedUntil();
+  }
+
+  /// A time after all earlier requests and before all later ones, also for a server that rounds its
+  /// times to seconds.
+  private static Instant boundary() throws IOException {
+    Instant time = Instant.now();
+    while (Instant.now().getEpochSecond() == time.getEpochSecond()) {
+      server.request("GET", "/").ok();
+    }
+    return time;
+  }
+
+  @Test
+  void lockedBackupsSurviveAPruneAndTheLossOfEveryObject() throws IOException {
+    String location = server.bucket("locked", true) + "/varve";
+    Restic restic = server.restic(location);
+    Instant start = Instant.now();
+    bed.add(server, location, "3d", null);
+    bed.backUp("shop");
+    bed.write("shop", MIB, MIB);
+    StoredBackup kept = bed.backUp("shop", "1", null, false).backup();
+    String content = bed.content("shop");
+    assertThat(bed.check(false).problems()).isEmpty();
+
+    restic.run("prune", "--max-unused", "0").ok();
+    assertThat(bed.check(false).problems())
+        .singleElement()
+        .asString()
+        .contains("Object Lock does not protect");
+    assertThat(bed.upkeep().exitCode()).isZero();
+    assertThat(bed.check(true).problems()).isEmpty();
+    assertThat(bed.dumped(restic, kept)).isEqualTo(content);
+    assertThat(bed.status().repositories().getFirst().lockedUntil())
+        .isBetween(start.plus(Duration.ofDays(3)), Instant.now().plus(Duration.ofDays(4)));
+
+    bed.offset = Duration.ofDays(2);
+    assertThat(bed.status().attention())
+        .anyMatch(item -> item.urgent() && item.message().contains("not extended"));
+    bed.offset = Duration.ZERO;
+    bed.add(server, location, "6d", null);
+    assertThat(lock()).isAfter(start.plus(Duration.ofDays(6)));
+    assertThat(bed.ops.call(MetricsOperations.READ, new ReadMetrics()))
+        .filteredOn(gauge -> gauge.name().equals("varve_repository_locked_until_timestamp_seconds"))
+        .flatExtracting(Gauge::samples)
+        .extracting(Gauge.Sample::value)
+        .containsExactly((double) lock().getEpochSecond());
+
+    Instant intact = boundary();
+    List<String> keys = server.keys("locked", "varve");
+    String pack =
+        "/locked/" + keys.stream().filter(key -> key.contains("/data/")).findFirst().orElseThrow();
+    server.request("PUT", pack, "--data", "garbage").ok();
+    assertThatThrownBy(this::lock).hasMessageContaining("was overwritten");
+    server.request("DELETE", pack).ok();
+    assertThat(bed.upkeep().exitCode()).isOne();
+    assertThat(bed.status().attention())
+        .anyMatch(item -> item.urgent() && item.message().contains("is missing"));
+    for (String key : keys) {
+      server.request("DELETE", "/locked/" + key).ok();
+    }
+
+    assertThat(refusal(bed::list)).isEqualTo("repository-not-found");
+    bed.restore("shop", null, "earlier", false, intact);
+    assertThat(bed.content("earlier")).isEqualTo(content);
+    try (BackupBed other = new BackupBed(folder.resolve("b"))) {
+      other.add(server, location, null, intact);
+      assertThat(other.check(true).problems()).isEmpty();
+      other.restore("shop", null, null, false, null);
+      assertThat(other.content("shop")).isEqualTo(content);
+      assertThat(refusal(() -> other.backUp("shop"))).isEqualTo("read-only");
+    }
+  }
+
+  @Test
+  void aServerThatDoesNotEnforceLocksIsRefused() throws IOException {
+    String plain = server.bucket("plain", false);
+    assertThatThrownBy(() -> bed.add(server, plain, "3d", null))
+        .hasMessageContaining("does not enforce Object Lock");
+    assertThat(server.keys("plain", "config")).isEmpty();
+
+    assumeTrue(server.certificate() == null, "the proxy has no TLS");
+    server.bucket("lax", true);
+    try (FaultyProxy proxy = new FaultyProxy(server.port())) {
+      proxy.fault =
+          line ->
+              line.matches("GET \\S*\\?versionId=[^&]* .*")
+                  ? FaultyProxy.error(404, "NoSuchVersion", "")
+                  : null;
+      assertThatThrownBy(() -> bed.add(server, proxy.location("lax"), "3d", null))
+          .hasMessageContaining("it deleted a locked object");
+    }
+  }
+
+  @Test
+  void aWrongSecretBucketOrClockIsNamed() throws IOException {
+    String location = server.bucket("errors", false);
+    assertThatThrownBy(() -> bed.add(server, location + "-absent", null, null))
+        .hasMessageContaining("the bucket does not exist");
+    if (server.certificate() != null) {
+      assertThatThrownBy(() -> bed.add(location, "p", S3Server.CREDENTIALS, null, null, null))
+          .hasMessageContaining("the TLS handshake failed");
+    }
+    bed.add(server, location, null, null);
+    String wrong = S3Server.CREDENTIALS.replace(S3Server.SECRET, "wrong-secret");
+    assertThatThrownBy(() -> bed.add(location, null, wrong, null, null, null))
+        .hasMessageContaining("the secret key is wrong");
+    bed.offset = Duration.ofMinutes(-10);
+    assertThat(refusal(() -> bed.backUp("shop"))).isEqualTo("wrong-clock");
+    assertThat(
+            ToolRun.of(List.of("grep", "-rlF", S3Server.SECRET, bed.folder.toString()))
+                .out()
+                .lines())
+        .singleElement()
+        .asString()
+        .endsWith("repositories/offsite.json");
+  }
+
+  @Test
+  void aFullBucketIsNamed() throws IOException {
+    assumeTrue(server.isMinio(), "it uses MinIO's quotas");
+    bed.add(server, server.bucket("small", false), null, null);
+    String quota = "{\"quota\": 4000000, \"size\": 4000000, \"quotatype\": \"hard\"}";
+    Path file = Files.writeString(folder.resolve("quota"), quota);
+    server
+        .request(
+            "PUT", "/minio/admin/v3/set-bucket-quota?bucket=small", "--data-binary", "@" + file)
+        .ok();
+    bed.write("shop", 0, 17 * MIB);
+    assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("the bucket is full");
+    assertThat(server.keys("small", "locks")).isEmpty();
+  }
+
+  @Test
+  void throttlingAndExpiredCredentialsAreNamedAndTheRateIsObeyed() throws IOException {
+    assumeTrue(server.certificate() == null, "the proxy has no TLS");
+    server.bucket("busy", false);
+    try (FaultyProxy proxy = new FaultyProxy(server.port())) {
+      bed.add(server, proxy.location("busy"), null, null);
+      proxy.fault = _ -> FaultyProxy.error(400, "ExpiredToken", "for " + S3Server.KEY_ID);
+      assertThatThrownBy(bed::list)
+          .hasMessageContaining("the credentials have expired")
+          .hasMessageNotContaining(S3Server.KEY_ID);
+      proxy.fault =
+          line ->
+              line.startsWith("PUT /busy/locks") ? FaultyProxy.error(503, "SlowDown", "") : null;
+      assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("the server is throttling");
+
+      AtomicLong locked = new AtomicLong();
+      AtomicLong uploaded = new AtomicLong();
+      proxy.fault =
+          line -> {
+            if (line.startsWith("PUT")) {
+              (line.contains("/locks/") ? locked : uploaded).set(System.nanoTime());
+            }
+            return null;
+          };
+      bed.backUp("shop", null, "1M", false);
+      assertThat(Duration.ofNanos(uploaded.get() - locked.get()))
+          .isGreaterThan(Duration.ofMillis(1900));
+    }
+  }
+
+  /// To the repository, a client whose requests all fail from some point on is a killed one.
+  @Test
+  void aBackupThatStopsAtAnyWriteLeavesAValidRepositoryAndIsResumed() throws IOException {
+    assumeTrue(server.certificate() == null, "the proxy has no TLS");
+    Restic restic = server.restic(server.bucket("killed", false));
+    try (FaultyProxy proxy = new FaultyProxy(server.port())) {
+      bed.add(server, proxy.location("killed"), null, null);
+      // The lock, two packs, the index and the snapshot.
+      for (int allowed : Suite.isExtended() ? List.of(0, 1, 2, 3, 4, 5) : List.of(2, 4)) {
+        bed.write("shop", 0, MIB);
+        AtomicInteger left = new AtomicInteger(allowed);
+        proxy.fault =
+            line ->
+                (line.startsWith("GET") ? left.get() : left.decrementAndGet()) < 0
+                    ? FaultyProxy.error(403, "AccessDenied", "")
+                    : null;
+        int before = server.keys("killed", "snapshots").size();
+        if (allowed < 5) {
+          assertThat(refusal(() -> bed.backUp("shop"))).isEqualTo("access-denied");
+          assertThat(server.keys("killed", "snapshots")).hasSize(before);
+        } else {
+          bed.backUp("shop");
+        }
+        proxy.fault = _ -> null;
+        // The lock is that of this process, which is alive.
+        restic.run("unlock", "--remove-all").ok();
+        restic.run("check").ok();
+        CreatedBackup resumed = bed.backUp("shop");
+        assertThat(resumed.uploadedBytes() == 0).isEqualTo(allowed >= 4);
+        assertThat(bed.dumped(restic, resumed.backup())).isEqualTo(bed.content("shop"));
+      }
+    }
+  }
+}
