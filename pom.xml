@@ -243,12 +243,8 @@
         <groupId>software.amazon.awssdk</groupId>
         <artifactId>s3</artifactId>
         <version>${awssdk.version}</version>
-        <!-- Varve uses the JDK's HTTP client. -->
+        <!-- Varve uses apache-client. apache5-client needs another version of httpcore5. -->
         <exclusions>
-          <exclusion>
-            <groupId>software.amazon.awssdk</groupId>
-            <artifactId>apache-client</artifactId>
-          </exclusion>
           <exclusion>
             <groupId>software.amazon.awssdk</groupId>
             <artifactId>apache5-client</artifactId>
@@ -261,7 +257,7 @@
       </dependency>
       <dependency>
         <groupId>software.amazon.awssdk</groupId>
-        <artifactId>url-connection-client</artifactId>
+        <artifactId>apache-client</artifactId>
         <version>${awssdk.version}</version>
       </dependency>
       <dependency>

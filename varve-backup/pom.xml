@@ -41,7 +41,7 @@
     </dependency>
     <dependency>
       <groupId>software.amazon.awssdk</groupId>
-      <artifactId>url-connection-client</artifactId>
+      <artifactId>apache-client</artifactId>
     </dependency>
     <dependency>
       <groupId>io.varve</groupId>

@@ -60,7 +60,23 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
+              <excludeGroupIds>software.amazon,org.reactivestreams,commons-codec,commons-logging</excludeGroupIds>
+              <excludeArtifactIds>httpclient,httpcore</excludeArtifactIds>
               <outputDirectory>${project.build.directory}/varve/lib</outputDirectory>
+            </configuration>
+          </execution>
+          <!-- The S3 client, which the launcher adds only where it is needed. -->
+          <execution>
+            <id>lib-s3</id>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <includeGroupIds>software.amazon,org.reactivestreams,commons-codec,commons-logging,org.apache.httpcomponents</includeGroupIds>
+              <excludeArtifactIds>httpcore5</excludeArtifactIds>
+              <outputDirectory>${project.build.directory}/varve/lib/s3</outputDirectory>
             </configuration>
           </execution>
         </executions>

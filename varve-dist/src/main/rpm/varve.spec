@@ -19,7 +19,7 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: bash, coreutils, glibc >= 2.17
 Recommends: e2fsprogs, fuse3, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients
-Suggests: etcd, libvirt-daemon-kvm, qemu-img
+Suggests: etcd, libvirt-daemon-kvm, qemu-img, restic
 
 %description
 Varve takes, reverts, merges, clones and replicates snapshots of virtual

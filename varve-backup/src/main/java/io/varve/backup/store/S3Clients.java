@@ -28,8 +28,8 @@ import software.amazon.awssdk.http.ContentStreamProvider;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
 import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.SdkHttpClient;
-import software.amazon.awssdk.http.urlconnection.ProxyConfiguration;
-import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.http.apache.ApacheHttpClient;
+import software.amazon.awssdk.http.apache.ProxyConfiguration;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
@@ -63,11 +63,7 @@ final class S3Clients {
         .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
         .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
         .serviceConfiguration(s3 ->
-            s3.pathStyleAccessEnabled(true)
-                .chunkedEncodingEnabled(false)
-                // With it, the JDK's client loses the body of an error.
-                .expectContinueEnabled(false)
-                .profileFile(noProfiles))
+            s3.pathStyleAccessEnabled(true).chunkedEncodingEnabled(false).profileFile(noProfiles))
         .overrideConfiguration(client ->
             client
                 .defaultProfileFile(noProfiles)
@@ -79,15 +75,16 @@ final class S3Clients {
         .build();
   }
 
+  /// The JDK's client loses the answer if the server refuses an upload early, as for a full bucket.
   private static SdkHttpClient http(@Nullable String certificates) {
-    UrlConnectionHttpClient.Builder builder =
-        UrlConnectionHttpClient.builder()
+    ApacheHttpClient.Builder builder =
+        ApacheHttpClient.builder()
             .connectionTimeout(Duration.ofSeconds(15))
             .socketTimeout(Duration.ofSeconds(120))
             .proxyConfiguration(
                 ProxyConfiguration.builder()
                     .useSystemPropertyValues(false)
-                    .useEnvironmentVariablesValues(false)
+                    .useEnvironmentVariableValues(false)
                     .build());
     if (certificates != null) {
       TrustManager[] managers = trust(certificates);

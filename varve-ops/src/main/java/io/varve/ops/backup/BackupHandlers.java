@@ -29,6 +29,8 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +58,7 @@ public final class BackupHandlers {
   private static CreatedBackups create(CreateBackups request, OperationContext context)
       throws IOException {
     Destination to = Destination.ofRepository(request.repository());
-    RepositoryAccess.writable(context, to);
+    RepositoryAccess.writable(context, to.pool());
     List<CreatedBackup> backups = new ArrayList<>();
     Transfers transfers =
         CopyHandlers.send(
@@ -129,7 +131,7 @@ public final class BackupHandlers {
       throws IOException {
     Destination place = Destination.ofRepository(request.repository());
     try (Repository repository =
-        RepositoryAccess.open(context, RepositoryAccess.writable(context, place))) {
+        RepositoryAccess.open(context, RepositoryAccess.writable(context, place.pool()))) {
       BackupList list = repository.list();
       Backup backup = list.select(request.name(), request.snapshot());
       repository.delete(backup);

@@ -25,6 +25,8 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryLocks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -153,8 +155,7 @@ final class RepositoryHandlers {
 
   static BackupRepository lock(NameRepository request, OperationContext context)
       throws IOException {
-    Repositories.Entry entry =
-        RepositoryAccess.writable(context, Destination.ofRepository(request.repository()));
+    Repositories.Entry entry = RepositoryAccess.writable(context, request.repository());
     if (!RepositoryLocks.isLocked(entry)) {
       throw new RefusedException(
           ProblemCode.NOT_LOCKED,

@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Backup repositories. They are stored in the home, and used as destinations of replication.
+/// The handlers of repositories and backups.
 package io.varve.ops.backup;

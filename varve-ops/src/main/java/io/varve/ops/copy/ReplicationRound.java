@@ -7,10 +7,10 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
-import io.varve.ops.backup.RepositoryTarget;
 import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
+import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
@@ -94,7 +94,7 @@ final class ReplicationRound {
       throws IOException {
     RepositoryTarget target;
     try {
-      target = new RepositoryTarget(context, place, options);
+      target = new RepositoryTarget(context, place.repository(), options);
     } catch (VarveException e) {
       disks.forEach(disk -> listener.failed(disk, e));
       return;

@@ -8,8 +8,8 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.nbd.Export;
 import io.varve.ops.OperationContext;
-import io.varve.ops.backup.RepositoryAccess;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +22,7 @@ final class BackupExport implements Export {
   /// @param disk its name in the backup
   BackupExport(OperationContext context, Destination repository, String disk, String snapshot)
       throws IOException {
-    this.reader = RepositoryAccess.readDisk(context, repository, disk, snapshot);
+    this.reader = RepositoryAccess.readDisk(context, repository.pool(), disk, snapshot);
     try {
       ReplicaDisk stored = reader.list().disk(disk).orElseThrow();
       this.content = reader.open(disk, stored.snapshots().getFirst().id());

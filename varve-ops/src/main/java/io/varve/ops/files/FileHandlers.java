@@ -20,6 +20,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +45,7 @@ public final class FileHandlers {
   /// @param repository null for a snapshot in a pool
   private record Source(DiskAddress address, @Nullable Destination repository) {
     static Source of(@Nullable String pool, String disk, String snapshot) {
-      return pool != null && pool.startsWith("repo::")
+      return pool != null && pool.startsWith(RepositoryAccess.PREFIX)
           ? new Source(Addresses.of(null, disk, snapshot), Destination.parse(pool))
           : new Source(Addresses.of(pool, disk, snapshot), null);
     }

@@ -37,6 +37,16 @@ public record Destination(
     return REPOSITORY.equals(host);
   }
 
+  /// The name of the repository to write to.
+  public String repository() {
+    if (disk != null) {
+      throw ApiException.usage(
+          "a backup has the name of its VM or disk",
+          "name only the repository: " + ofRepository(pool));
+    }
+    return pool;
+  }
+
   public static Destination parse(String text) {
     Matcher repository = OF_REPOSITORY.matcher(text);
     if (repository.matches()) {

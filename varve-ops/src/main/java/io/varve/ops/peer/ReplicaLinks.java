@@ -7,7 +7,7 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
-import io.varve.ops.backup.RepositoryAccess;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.util.Map;
 
@@ -22,7 +22,7 @@ public final class ReplicaLinks {
   public static ReplicaReader read(OperationContext context, Destination place, boolean batch)
       throws IOException {
     return authorized(place, context).isRepository()
-        ? RepositoryAccess.read(context, place)
+        ? RepositoryAccess.read(context, place.pool())
         : read(context.varve(), context.environment(), place, batch);
   }
 

@@ -15,11 +15,11 @@ import io.varve.engine.VarveException;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.backup.RepositoryAccess;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -82,7 +82,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
   /// Connects as upkeep will, without a terminal for a password.
   private void check(Destination to) throws IOException {
     if (ReplicaLinks.authorized(to, context).isRepository()) {
-      RepositoryAccess.requireWritable(context, to);
+      RepositoryAccess.requireWritable(context, to.repository());
       return;
     }
     if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {

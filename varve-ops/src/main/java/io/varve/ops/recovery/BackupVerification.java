@@ -8,7 +8,7 @@ import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 /// Boots a backup: restores its disks under a temporary name, tests that copy, and deletes it.
 import io.varve.ops.OperationContext;
-import io.varve.ops.backup.SelectedBackup;
+import io.varve.ops.repository.SelectedBackup;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;

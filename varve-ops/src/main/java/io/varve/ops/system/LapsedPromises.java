@@ -23,7 +23,7 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
-import io.varve.ops.backup.RepositoryLocks;
+import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.schedule.UpkeepRecord;
 import java.io.IOException;
 import java.io.UncheckedIOException;

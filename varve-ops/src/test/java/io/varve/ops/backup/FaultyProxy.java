@@ -60,6 +60,9 @@ final class FaultyProxy implements AutoCloseable {
         }
         head.append((char) next);
       }
+      if (head.indexOf("100-continue") >= 0) {
+        client.getOutputStream().write("HTTP/1.1 100 Continue\r\n\r\n".getBytes(UTF_8));
+      }
       Matcher length = LENGTH.matcher(head);
       byte[] body = in.readNBytes(length.find() ? Integer.parseInt(length.group(1)) : 0);
       String error = fault.apply(head.substring(0, head.indexOf("\r\n")));
@@ -70,7 +73,7 @@ final class FaultyProxy implements AutoCloseable {
       try (Socket server = new Socket(InetAddress.getLoopbackAddress(), target)) {
         String closing =
             head.toString()
-                .replaceAll("(?i)\r\nconnection: [^\r]*", "")
+                .replaceAll("(?i)\r\n(connection|expect): [^\r]*", "")
                 .replace("\r\n\r\n", "\r\nConnection: close\r\n\r\n");
         server.getOutputStream().write(closing.getBytes(UTF_8));
         server.getOutputStream().write(body);

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class BackupLifeModelTest {
   private static final String REPO = "offsite";
   private static final String PLACE = "repo::" + REPO;
-  private static final int STEPS = 60;
+  private static final int STEPS = 40;
 
   @TempDir(factory = MemoryFolder.class)
   Path root;

@@ -20,6 +20,9 @@ import picocli.CommandLine.Model.CommandSpec;
 class ExamplesIT {
   private static final String NO_DISKS = "disk delete shop --with-snapshots; disk unregister db";
 
+  private static final String REPO =
+      "repo add offsite /srv/backups --password-file backup.password";
+
   /// What the examples of a command find, beside the usual. "vm" is a VM that runs on the disk
   /// shop, "vm off" the same after its end, "bash" does something to the files.
   private static final Map<String, String> BEFORE =
@@ -69,6 +72,9 @@ class ExamplesIT {
           Map.entry("varve vm protect", "vm"),
           Map.entry("varve replica", "pool create usb /srv/usb"),
           Map.entry("varve disk send", "pool create usb /srv/usb"),
+          Map.entry("varve repo remove", REPO),
+          Map.entry(
+              "varve backup", REPO + "; snapshot create shop@nightly; backup create shop offsite"),
           Map.entry("varve token revoke", "token create ci --role viewer"),
           Map.entry("varve attach", "serve"),
           Map.entry("varve detach", "serve; attach shop"),
@@ -94,7 +100,7 @@ class ExamplesIT {
         if (examples.isEmpty()) {
           wrong.add(name + " has no example");
         }
-        String group = name.replaceFirst("^(varve (job|schedule|copy|replica)) .*", "$1");
+        String group = name.replaceFirst("^(varve (job|schedule|copy|replica|backup)) .*", "$1");
         String before = BEFORE.getOrDefault(group, "");
         for (int i = 0; i < examples.size(); i++) {
           // Alone, or after those above it.

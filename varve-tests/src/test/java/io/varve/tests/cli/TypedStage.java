@@ -58,6 +58,7 @@ final class TypedStage implements AutoCloseable {
     }
     varve.ok("disk", "create", "san/db", "64M");
     varve.ok("disk", "export", "shop@clean", place + "/shop.qcow2");
+    Files.writeString(place.resolve("backup.password"), "password\n");
     Files.write(place.resolve("block"), new byte[512]);
     Files.copy(place.resolve("shop.qcow2"), place.resolve("noble-server-cloudimg-amd64.img"));
     Files.write(

@@ -28,6 +28,8 @@ class LauncherCompilersTest {
   /// By their primary names.
   private static final Set<String> MOVE_DATA =
       Set.of(
+          "backup check",
+          "backup create",
           "bench",
           "check",
           "clone flatten",
@@ -65,6 +67,7 @@ class LauncherCompilersTest {
           "vm release",
           "vm replicate",
           "vm restore",
+          "vm verify",
           "upkeep");
 
   @TempDir static Path jdk;
@@ -109,6 +112,17 @@ class LauncherCompilersTest {
           inner.getCommandSpec(),
           (typed + " " + name).strip(),
           (primary + " " + inner.getCommandName()).strip());
+    }
+  }
+
+  @Test
+  void onlyCommandsThatMayReachARepositoryGetTheS3Client() throws IOException {
+    for (String line :
+        List.of("repo add", "backup ls", "upkeep", "serve", "vm restore", "snapshot files")) {
+      assertThat(options(line)).as(line).anyMatch(option -> option.contains("/lib/s3/"));
+    }
+    for (String line : List.of("status", "snapshot create", "disk import")) {
+      assertThat(options(line)).as(line).noneMatch(option -> option.contains("/lib/s3/"));
     }
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.backup;
+package io.varve.ops.repository;
 
 import io.varve.backup.Repository;
 /// The one backup that a restore reads. A reader lists only this one, or the restore would copy all
@@ -10,7 +10,6 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
@@ -63,7 +62,8 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
 
   @Override
   public String toString() {
-    return Destination.ofRepository(repository)
+    return RepositoryAccess.PREFIX
+        + repository
         + "?id="
         + id
         + (asOf == null ? "" : "&as-of=" + asOf);

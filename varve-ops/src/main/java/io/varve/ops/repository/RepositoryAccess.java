@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.backup;
+package io.varve.ops.repository;
 
 import io.varve.api.Permission;
 import io.varve.backup.Backup;
@@ -7,13 +7,11 @@ import io.varve.backup.BackupList;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 /// Opens the repositories of a request's home.
-import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
-import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,45 +21,42 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 public final class RepositoryAccess {
+  /// Precedes the name of a repository where a pool could stand.
+  public static final String PREFIX = "repo::";
+
   private RepositoryAccess() {}
 
-  static Repositories of(OperationContext context) {
+  public static Repositories of(OperationContext context) {
     return new Repositories(context.home());
   }
 
   /// @param asOf null for the repository's own setting
-  static Repository open(OperationContext context, String name, @Nullable Instant asOf)
+  public static Repository open(OperationContext context, String name, @Nullable Instant asOf)
       throws IOException {
     Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
     Repositories.Entry entry = of(context).get(name);
     return open(context, entry.with(entry.settings().withAsOf(asOf)));
   }
 
-  static Repository open(OperationContext context, Repositories.Entry entry) throws IOException {
+  public static Repository open(OperationContext context, Repositories.Entry entry)
+      throws IOException {
     Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
     return Repository.open(of(context), entry, environment(context));
   }
 
-  static Repository.Environment environment(OperationContext context) throws IOException {
+  public static Repository.Environment environment(OperationContext context) throws IOException {
     String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
     return new Repository.Environment(context.clock(), host, context::progress, context::warn);
   }
 
   /// Fails unless backups can be written to the repository.
-  public static void requireWritable(OperationContext context, Destination place)
-      throws IOException {
-    open(context, writable(context, place)).close();
+  public static void requireWritable(OperationContext context, String name) throws IOException {
+    open(context, writable(context, name)).close();
   }
 
-  static Repositories.Entry writable(OperationContext context, Destination place)
+  public static Repositories.Entry writable(OperationContext context, String name)
       throws IOException {
-    if (place.disk() != null) {
-      throw new InvalidRequestException(
-          ProblemCode.INVALID_REQUEST,
-          "a backup has the name of its VM or disk",
-          "Name only the repository: " + Destination.ofRepository(place.pool()));
-    }
-    Repositories.Entry entry = of(context).get(place.pool());
+    Repositories.Entry entry = of(context).get(name);
     if (entry.settings().asOf() != null) {
       throw new RefusedException(
           ProblemCode.READ_ONLY,
@@ -72,9 +67,9 @@ public final class RepositoryAccess {
   }
 
   /// Reads all backups of a repository.
-  public static ReplicaReader read(OperationContext context, Destination place) throws IOException {
+  public static ReplicaReader read(OperationContext context, String name) throws IOException {
     return read(
-        open(context, place.pool(), null),
+        open(context, name, null),
         list -> {
           list.damage().forEach(context::warn);
           return list.backups();
@@ -83,10 +78,8 @@ public final class RepositoryAccess {
 
   /// Reads the one backup that has a snapshot of a disk.
   public static ReplicaReader readDisk(
-      OperationContext context, Destination place, String disk, String snapshot)
-      throws IOException {
-    return read(
-        open(context, place.pool(), null), list -> List.of(list.selectDisk(disk, snapshot)));
+      OperationContext context, String name, String disk, String snapshot) throws IOException {
+    return read(open(context, name, null), list -> List.of(list.selectDisk(disk, snapshot)));
   }
 
   /// Closes the repository if that fails.

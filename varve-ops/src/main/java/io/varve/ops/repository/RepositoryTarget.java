@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.backup;
+package io.varve.ops.repository;
 
 import io.varve.backup.Backup;
 import io.varve.backup.Repositories;
@@ -9,7 +9,6 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.time.ZoneId;
 /// A repository as the destination of one replication run. For one thread.
@@ -17,7 +16,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 public final class RepositoryTarget implements BackupTarget, AutoCloseable {
-  static final String KEEP_ALL = "all";
+  public static final String KEEP_ALL = "all";
 
   private final OperationContext context;
   private final Repository repository;
@@ -39,9 +38,9 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     public static final Options SCHEDULED = new Options(null, null, false, _ -> {});
   }
 
-  public RepositoryTarget(OperationContext context, Destination place, Options options)
+  public RepositoryTarget(OperationContext context, String name, Options options)
       throws IOException {
-    Repositories.Entry entry = RepositoryAccess.writable(context, place);
+    Repositories.Entry entry = RepositoryAccess.writable(context, name);
     Long rate = options.rate;
     this.context = context;
     this.options = options;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.backup;
+package io.varve.ops.repository;
 
 import io.varve.api.backup.RepositoryLock;
 import io.varve.backup.Repositories;
@@ -9,7 +9,6 @@ import io.varve.engine.VarveException;
 /// Extends the Object Lock of repositories, and reports its state without contacting them.
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,7 +24,7 @@ public final class RepositoryLocks {
   private RepositoryLocks() {}
 
   /// Records a failure for the status.
-  static void extend(OperationContext context, Repositories.Entry entry) throws IOException {
+  public static void extend(OperationContext context, Repositories.Entry entry) throws IOException {
     try (Repository repository = RepositoryAccess.open(context, entry)) {
       repository.extendLocks();
     } catch (CancelledException e) {
@@ -51,12 +50,12 @@ public final class RepositoryLocks {
       } catch (CancelledException e) {
         throw e;
       } catch (VarveException e) {
-        failures.accept(Destination.ofRepository(name).toString(), e);
+        failures.accept(RepositoryAccess.PREFIX + name, e);
       }
     }
   }
 
-  static boolean isLocked(Repositories.Entry entry) {
+  public static boolean isLocked(Repositories.Entry entry) {
     return entry.settings().lock() != null && entry.settings().asOf() == null;
   }
 
@@ -82,7 +81,7 @@ public final class RepositoryLocks {
     return states;
   }
 
-  static @Nullable String problem(OperationContext context, Repositories.Entry entry)
+  public static @Nullable String problem(OperationContext context, Repositories.Entry entry)
       throws IOException {
     Repositories home = RepositoryAccess.of(context);
     Duration period = entry.settings().lock();

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Restic;
+import io.varve.testkit.ToolRun;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// Boots a guest from its backup: live, as a boot test, and with only restic and virsh.
+@Tag("libvirt")
+class BackupRestoreIT {
+  /// A boot sector that copies the disk's second sector to its third, and halts.
+  private static final String BOOT = "31c08ec0bb0080b80102b90200b600cd13b80103b90300cd13f4ebfd";
+
+  private static final String SOURCE = "repo::offsite/web";
+
+  private static LibvirtDaemon libvirt;
+  private static LibvirtBed bed;
+  private static Cli varve;
+  private static Path repository;
+
+  @BeforeAll
+  static void backUp() throws IOException {
+    libvirt = LibvirtDaemon.start();
+    bed = new LibvirtBed(libvirt);
+    varve = bed.cli;
+    bed.store(
+        """
+        <domain type='qemu'>
+          <name>web</name>
+          <memory unit='MiB'>32</memory>
+          <os><type arch='x86_64' machine='pc'>hvm</type><bios useserial='yes'/></os>
+          <features><acpi/></features>
+          <devices>%s<serial type='pty'/></devices>
+        </domain>
+        """
+            .formatted(bed.diskXml("web", "vda")));
+    bed.add("web");
+    repository = bed.folder.resolve("repository");
+    Path password = Files.writeString(bed.folder.resolve("password"), Restic.PASSWORD + "\r\n");
+    assertThat(
+            varve
+                .ok(
+                    "repo",
+                    "add",
+                    "offsite",
+                    repository.toString(),
+                    "--password-file",
+                    password.toString())
+                .out())
+        .contains("keep the password away from this host");
+
+    byte[] data = new byte[1 << 20];
+    new Random(51).nextBytes(data);
+    varve.ok(data, "disk", "write", "p/web", "2M");
+    varve.ok("backup", "create", "vm:web", "offsite");
+    byte[] sectors = Arrays.copyOf(HexFormat.of().parseHex(BOOT), 1024);
+    sectors[510] = 0x55;
+    sectors[511] = (byte) 0xaa;
+    Arrays.fill(sectors, 512, 1024, (byte) 7);
+    varve.ok(sectors, "disk", "write", "p/web", "0");
+    varve.ok("vm", "snapshot", "web@bootable");
+    assertThat(varve.ok("backup", "create", "vm:web", "offsite").out())
+        .startsWith("web@bootable: backed up");
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    try (LibvirtDaemon _ = libvirt;
+        LibvirtBed _ = bed) {
+      // Closes them in this order.
+    }
+  }
+
+  private static void await(Callable<Boolean> condition) throws Exception {
+    for (int i = 0; !condition.call(); i++) {
+      assertThat(i).as("attempts").isLessThan(480);
+      TimeUnit.MILLISECONDS.sleep(250);
+    }
+  }
+
+  private static boolean hasWritten(String vm) throws IOException {
+    return bed.virsh("list", "--name").lines().anyMatch(vm::equals)
+        && bed.virsh("domblkstat", vm, "vda").contains("wr_bytes 512");
+  }
+
+  @Test
+  void aGuestBootsBeforeItsDiskIsCopied() throws Exception {
+    Path pack;
+    try (Stream<Path> files = Files.walk(repository.resolve("data"))) {
+      pack = files.max(Comparator.comparing(file -> file.toFile().length())).orElseThrow();
+    }
+    // Opening a FIFO blocks, so the copy stalls at the data of the first backup.
+    Path aside = Files.move(pack, bed.folder.resolve("pack"));
+    ToolRun.of(List.of("mkfifo", pack.toString())).ok();
+    Path fifo = Files.createLink(bed.folder.resolve("fifo"), pack);
+    CompletableFuture<Cli.Result> restore =
+        CompletableFuture.supplyAsync(
+            () ->
+                varve.run(
+                    "vm",
+                    "restore",
+                    SOURCE,
+                    "--pool",
+                    "p",
+                    "--as",
+                    "live",
+                    "--live",
+                    "--libvirt",
+                    libvirt.uri()),
+            task -> Thread.ofPlatform().daemon().start(task));
+    try {
+      await(() -> restore.isDone() || hasWritten("live"));
+      assertThat(restore).isNotDone();
+    } finally {
+      Files.move(aside, pack, StandardCopyOption.ATOMIC_MOVE);
+      new RandomAccessFile(fifo.toFile(), "rw").close();
+    }
+    Cli.Result result = restore.get(2, TimeUnit.MINUTES);
+    assertThat(result.code()).as(result.err()).isZero();
+    bed.virsh("destroy", "live");
+    byte[] expected = varve.ok("disk", "read", "p/web", "0", "3M").bytes();
+    Arrays.fill(expected, 1024, 1536, (byte) 7);
+    assertThat(varve.ok("disk", "read", "p/live", "0", "3M").bytes()).isEqualTo(expected);
+  }
+
+  @Test
+  void aBootTestLeavesNoDisk() {
+    assertThat(
+            varve
+                .ok(
+                    "vm",
+                    "verify",
+                    SOURCE,
+                    "--pool",
+                    "p",
+                    "--pattern",
+                    "Booting from Hard",
+                    "--libvirt",
+                    libvirt.uri())
+                .out())
+        .startsWith("web@bootable: booted");
+    assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
+  }
+
+  /// The steps of docs/backups.md.
+  @Test
+  void resticAndVirshAreEnough() throws Exception {
+    Path target = bed.folder.resolve("restored");
+    new Restic(repository.toString())
+        .run("restore", "latest", "--tag", "vm:web", "--target", target.toString())
+        .ok();
+    Path image = target.resolve("vda.raw");
+    LibvirtDaemon.give(target);
+    LibvirtDaemon.give(image);
+    bed.virsh("undefine", "web");
+    bed.virsh("define", target.resolve("definition").toString());
+    bed.virsh("detach-disk", "web", "vda", "--config");
+    bed.virsh("attach-disk", "web", image.toString(), "vda", "--subdriver", "raw", "--config");
+    bed.virsh("start", "web");
+    await(() -> hasWritten("web"));
+    bed.virsh("destroy", "web");
+  }
+}
