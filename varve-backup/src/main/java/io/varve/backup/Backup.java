@@ -2,13 +2,13 @@
 package io.varve.backup;
 
 import java.time.Instant;
+import java.util.Comparator;
+
 /// A restic snapshot that Varve wrote.
 ///
 /// @param id of its snapshot file, in hexadecimal
 /// @param time when it was written
 /// @param tree the id of its tree blob
-import java.util.Comparator;
-
 public record Backup(String id, Instant time, String tree, Manifest manifest) {
   /// Oldest first, among the backups of one source.
   public static final Comparator<Backup> ORDER =

@@ -13,8 +13,6 @@ import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.diff.DiffReader;
 import io.varve.image.diff.DiskDigest;
 import io.varve.image.storage.Zeros;
-/// One disk of a backup. Random reads go through a cache of chunks, and sequential ones read ahead.
-/// Thread-safe.
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -27,6 +25,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.IntStream;
 
+/// One disk of a backup. Random reads go through a cache of chunks, and sequential ones read ahead.
+/// Thread-safe.
 final class BackupContent implements SnapshotContent {
   private static final int CACHE_BYTES = 64 << 20;
   private static final int BATCH_BYTES = 4 << 20;

@@ -17,15 +17,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-/// The backups of a repository. The snapshots of other programs are left out.
-///
-/// @param backups by name, and then oldest first
-/// @param damage a message for each snapshot file that cannot be read
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
+/// The backups of a repository. The snapshots of other programs are left out.
+///
+/// @param backups by name, and then oldest first
+/// @param damage a message for each snapshot file that cannot be read
 public record BackupList(List<Backup> backups, List<String> damage) {
   private static final String TAG = "varve";
 

@@ -22,9 +22,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-/// Presents backups as replicas whose snapshots have no parents.
 import org.jspecify.annotations.Nullable;
 
+/// Presents backups as replicas whose snapshots have no parents.
 final class BackupReader implements ReplicaReader {
   private final ResticRepository repository;
   private final BlobReader blobs;

@@ -27,10 +27,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-/// Writes one backup: packs, then indexes, then the snapshot file. A failure at any point leaves no
-/// backup, and a repository that `restic check` accepts. For one thread.
 import org.jspecify.annotations.Nullable;
 
+/// Writes one backup: packs, then indexes, then the snapshot file. A failure at any point leaves no
+/// backup, and a repository that `restic check` accepts. For one thread.
 final class BackupWriter {
   private static final int FILE_BLOB = 1 << 20;
 

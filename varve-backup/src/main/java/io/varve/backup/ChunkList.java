@@ -3,12 +3,6 @@ package io.varve.backup;
 
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Tree;
-/// The chunks of one disk in a backup. All but the last have one size. A chunk of zeros is a hole,
-/// which is never read or hashed.
-///
-/// In the tree, a hole is a blob of zeros. `restic restore --sparse` makes only those files sparse
-/// that have a blob of 512 KiB of zeros, so holes use that size where it does not lengthen the list
-/// much.
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import java.util.HashMap;
@@ -17,6 +11,12 @@ import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
+/// The chunks of one disk in a backup. All but the last have one size. A chunk of zeros is a hole,
+/// which is never read or hashed.
+///
+/// In the tree, a hole is a blob of zeros. `restic restore --sparse` makes only those files sparse
+/// that have a blob of 512 KiB of zeros, so holes use that size where it does not lengthen the list
+/// much.
 final class ChunkList {
   private static final int SMALLEST = 256 << 10;
   private static final int LARGEST = 16 << 20;

@@ -10,10 +10,6 @@ import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.diff.DiffReader;
 import io.varve.image.storage.Zeros;
-/// Uploads the chunks of one disk that its base lacks. For one thread.
-///
-/// The changes arrive in ascending order, and may cover only a part of a chunk. The rest is read
-/// from the base, which has checksums; those of a new snapshot are stored only after this read.
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -21,6 +17,10 @@ import java.util.UUID;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
+/// Uploads the chunks of one disk that its base lacks. For one thread.
+///
+/// The changes arrive in ascending order, and may cover only a part of a chunk. The rest is read
+/// from the base, which has checksums; those of a new snapshot are stored only after this read.
 final class DiskUpload implements DiffReader.Receiver {
   /// An earlier backup of a snapshot that the source still has.
   record Base(UUID snapshot, ChunkList chunks) {}

@@ -15,6 +15,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
 /// Describes one backup. It is stored as [#FILE] in the backup's tree, and repeated in its snapshot
 /// file so that a listing needs no index.
 ///
@@ -23,12 +29,6 @@ import java.util.UUID;
 /// @param sequence orders the backups of one source, whatever the clock did
 /// @param keep the retention of that source's backups; null keeps all
 /// @param state null for a disk without a VM
-import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
-
 public record Manifest(
     String name,
     UUID source,

@@ -25,15 +25,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
 /// Keeps the current version of every object under Object Lock, except restic's lock files.
 ///
 /// Listings omit retention dates, so a ledger records them. It is only a cache: a date in it is
 /// never later than the real one. Its first line is the earliest date, and each further line has
 /// the key, the date and the version of an object.
-import java.util.function.Supplier;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-
 final class ObjectRetention {
   /// Each extension costs a request for each pack, so it adds a third of the period, up to this.
   private static final Duration LONGEST_STEP = Duration.ofDays(10);

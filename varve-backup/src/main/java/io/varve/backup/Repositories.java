@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.varve.backup.restic.Json;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
-import io.varve.backup.store.S3Store;
+import io.varve.backup.store.S3Settings;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -22,14 +22,14 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
-/// The repositories of a home: one file each in `repositories`, with mode 0600 because it contains
-/// the master key and the credentials. Reading them loads neither the AWS SDK nor a cipher.
-/// Thread-safe.
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
+/// The repositories of a home: one file each in `repositories`, with mode 0600 because it contains
+/// the master key and the credentials. Reading them loads neither the AWS SDK nor a cipher.
+/// Thread-safe.
 public final class Repositories {
   private final RecordFolder folder;
   private final Path caches;
@@ -136,7 +136,7 @@ public final class Repositories {
             .put("lockSeconds", lock == null ? 0 : lock.toSeconds())
             .put("rate", settings.rate())
             .put("asOf", Objects.toString(settings.asOf(), null));
-    S3Store.Settings s3 = settings.s3();
+    S3Settings s3 = settings.s3();
     if (s3 != null) {
       json.putObject("s3")
           .put("region", s3.region())
@@ -160,7 +160,7 @@ public final class Repositories {
             location,
             s3.isMissingNode()
                 ? null
-                : new S3Store.Settings(
+                : new S3Settings(
                     S3Location.parse(location),
                     Json.text(s3, "region"),
                     new S3Credentials(

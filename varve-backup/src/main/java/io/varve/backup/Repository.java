@@ -10,6 +10,7 @@ import io.varve.backup.restic.SharedLock;
 import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.ObjectStore;
 import io.varve.backup.store.PointInTimeStore;
+import io.varve.backup.store.S3Settings;
 import io.varve.backup.store.S3Store;
 import io.varve.backup.store.Throttle;
 import io.varve.engine.NotFoundException;
@@ -25,8 +26,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
-/// An open repository. For one thread, except for its [#reader]. Methods throw a
-/// [io.varve.engine.VarveException] that names the cause.
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +36,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// An open repository. For one thread, except for its [#reader]. Methods throw a
+/// [io.varve.engine.VarveException] that names the cause.
 public final class Repository implements AutoCloseable {
   /// @param host the kernel's host name
   /// @param progress may throw to cancel
@@ -69,7 +70,7 @@ public final class Repository implements AutoCloseable {
   private record Connection(ObjectStore store, @Nullable S3Store bucket) {
     static Connection to(RepositorySettings settings) {
       Throttle throttle = settings.rate() == 0 ? Throttle.NONE : new RateLimit(settings.rate());
-      S3Store.Settings s3 = settings.s3();
+      S3Settings s3 = settings.s3();
       if (s3 == null) {
         return new Connection(new DirectoryStore(Path.of(settings.location()), throttle), null);
       }

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.backup.store.S3Store;
+import io.varve.backup.store.S3Settings;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
+import java.time.Duration;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
 /// How this host reaches and uses a repository. The text form contains no secret.
 ///
 /// @param location an absolute path, or an [S3Location]
@@ -9,15 +15,9 @@ import io.varve.backup.store.S3Store;
 /// @param lock the least time for which objects stay under Object Lock; null for none
 /// @param rate the limit for uploads in bytes per second; 0 for none
 /// @param asOf read the bucket as it was then, and write nothing; null for the present
-import io.varve.engine.InvalidRequestException;
-import io.varve.engine.ProblemCode;
-import java.time.Duration;
-import java.time.Instant;
-import org.jspecify.annotations.Nullable;
-
 public record RepositorySettings(
     String location,
-    S3Store.@Nullable Settings s3,
+    @Nullable S3Settings s3,
     @Nullable Duration lock,
     long rate,
     @Nullable Instant asOf) {

@@ -3,12 +3,12 @@ package io.varve.testkit;
 
 import java.io.IOException;
 import java.nio.file.Path;
-/// The referee for backups: the `restic` program, on one repository.
-///
-/// @param options added to every command
 import java.util.ArrayList;
 import java.util.List;
 
+/// The referee for backups: the `restic` program, on one repository.
+///
+/// @param options added to every command
 public record Restic(String location, List<String> options) {
   public static final String PASSWORD = "correct horse";
 

@@ -11,11 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-/// A real S3 server on the loopback interface: MinIO, or SeaweedFS with `-Dvarve.s3=seaweedfs`.
-/// With `-Dvarve.s3=minio-tls`, MinIO serves TLS with a certificate of its own.
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// A real S3 server on the loopback interface: MinIO, or SeaweedFS with `-Dvarve.s3=seaweedfs`.
+/// With `-Dvarve.s3=minio-tls`, MinIO serves TLS with a certificate of its own.
 public final class S3Server implements AutoCloseable {
   public static final String KEY_ID = "varvetestkey";
   public static final String SECRET = "s3cr3t-of-the-test";

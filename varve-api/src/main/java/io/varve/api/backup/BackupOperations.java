@@ -4,10 +4,10 @@ package io.varve.api.backup;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
 import io.varve.api.Placement;
-/// The operations on repositories and backups. A repository may have the data of every pool, so
-/// they are all for administrators.
 import java.util.List;
 
+/// The operations on repositories and backups. A repository may have the data of every pool, so
+/// they are all for administrators.
 public final class BackupOperations {
   private static final String ONE = "/repositories/{repository}";
 

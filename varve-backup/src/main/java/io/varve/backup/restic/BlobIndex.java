@@ -2,8 +2,6 @@
 package io.varve.backup.restic;
 
 import io.varve.backup.store.ObjectStore;
-/// The merged index files of a repository, in about 60 bytes for each blob. A blob may be in
-/// several packs. Thread-safe.
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -13,6 +11,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
+/// The merged index files of a repository, in about 60 bytes for each blob. A blob may be in
+/// several packs. Thread-safe.
 public final class BlobIndex {
   private static final int FIELDS = 4;
 

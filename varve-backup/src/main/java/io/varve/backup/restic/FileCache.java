@@ -8,13 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
 /// Local copies of index and snapshot files, which never change. They stay encrypted, and are
 /// verified by their names. A failure of the cache is only a warning. Thread-safe.
 ///
 /// @param root null for no cache
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
-
 public record FileCache(@Nullable Path root, Consumer<String> warnings) {
   byte @Nullable [] get(String directory, Id id) {
     try {

@@ -6,9 +6,9 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
-/// The SHA-256 hash that names a blob or a file of the repository.
 import org.jspecify.annotations.Nullable;
 
+/// The SHA-256 hash that names a blob or a file of the repository.
 public record Id(long a, long b, long c, long d) {
   public static final int LENGTH = 32;
 

@@ -3,8 +3,6 @@ package io.varve.backup.restic;
 
 import java.time.Instant;
 import java.time.OffsetDateTime;
-/// Strict access to the repository's JSON documents. Methods throw [IllegalArgumentException] or a
-/// [JacksonException] for a missing field or a wrong type.
 import java.time.format.DateTimeParseException;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonParser;
@@ -13,6 +11,8 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
+/// Strict access to the repository's JSON documents. Methods throw [IllegalArgumentException] or a
+/// [JacksonException] for a missing field or a wrong type.
 public final class Json {
   public static final JsonMapper MAPPER = new JsonMapper();
 

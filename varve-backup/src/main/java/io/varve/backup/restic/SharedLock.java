@@ -5,7 +5,6 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-/// restic's non-exclusive lock, which keeps a prune away. A thread refreshes it. Thread-safe.
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -18,6 +17,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
+/// restic's non-exclusive lock, which keeps a prune away. A thread refreshes it. Thread-safe.
 public final class SharedLock implements AutoCloseable {
   private static final Duration REFRESH = Duration.ofMinutes(5);
   private static final Duration TICK = Duration.ofSeconds(30);

@@ -8,12 +8,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-/// A tree blob that contains only files. It is streamed, because a disk may have a million chunks.
-///
-/// @param files by name
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 
+/// A tree blob that contains only files. It is streamed, because a disk may have a million chunks.
+///
+/// @param files by name
 public record Tree(Map<String, File> files) {
   private static final int MODE = 0600;
 

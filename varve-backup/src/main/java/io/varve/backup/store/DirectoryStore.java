@@ -17,10 +17,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-/// A repository in a directory, with the layout of restic's `local` backend.
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// A repository in a directory, with the layout of restic's `local` backend.
 public final class DirectoryStore implements ObjectStore {
   private static final List<String> DIRECTORIES =
       List.of("data", "index", "keys", "locks", "snapshots");

@@ -7,9 +7,9 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
-/// A read-only view of a versioned bucket as it was at one time.
 import org.jspecify.annotations.Nullable;
 
+/// A read-only view of a versioned bucket as it was at one time.
 public final class PointInTimeStore implements ObjectStore {
   private final S3Store bucket;
   private final Instant time;

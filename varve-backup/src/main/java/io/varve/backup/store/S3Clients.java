@@ -42,7 +42,7 @@ final class S3Clients {
 
   private S3Clients() {}
 
-  static S3Client create(S3Store.Settings settings, Throttle throttle) {
+  static S3Client create(S3Settings settings, Throttle throttle) {
     S3Credentials key = settings.credentials();
     String token = key.token();
     ProfileFile noProfiles = ProfileFile.aggregator().build();
@@ -76,6 +76,7 @@ final class S3Clients {
   }
 
   /// The JDK's client loses the answer if the server refuses an upload early, as for a full bucket.
+  @SuppressWarnings("deprecation") // Its successor needs another version of httpcore5.
   private static SdkHttpClient http(@Nullable String certificates) {
     ApacheHttpClient.Builder builder =
         ApacheHttpClient.builder()

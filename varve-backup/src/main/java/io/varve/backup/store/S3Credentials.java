@@ -3,9 +3,6 @@ package io.varve.backup.store;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
-/// An access key. Its text form contains no secret.
-///
-/// @param token of temporary credentials
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -13,6 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// An access key. Its text form contains no secret.
+///
+/// @param token of temporary credentials
 public record S3Credentials(String keyId, String secret, @Nullable String token) {
   private static final Pattern ASSIGNMENT =
       Pattern.compile("\\s*(?:export\\s+)?(\\w+)\\s*=\\s*(['\"]?)(.*?)\\2\\s*");

@@ -24,7 +24,7 @@ final class S3Errors {
     return details == null ? "" : Objects.requireNonNullElse(details.errorCode(), "");
   }
 
-  static VarveException of(S3Store.Settings settings, String action, Exception error) {
+  static VarveException of(S3Settings settings, String action, Exception error) {
     String prefix = "%s: cannot %s: ".formatted(settings.location(), action);
     if (!(error instanceof AwsServiceException e)) {
       Throwable cause = error;
@@ -106,7 +106,7 @@ final class S3Errors {
     };
   }
 
-  private static String printable(S3Store.Settings settings, String text) {
+  private static String printable(S3Settings settings, String text) {
     String plain = settings.credentials().redact(text).replaceAll("\\p{Cntrl}", " ");
     return plain.substring(0, Math.min(plain.length(), LONGEST_MESSAGE));
   }

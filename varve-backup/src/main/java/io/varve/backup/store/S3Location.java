@@ -5,13 +5,13 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import java.net.URI;
 import java.net.URISyntaxException;
-/// A location in restic's syntax: `s3:https://HOST[:PORT]/BUCKET[/PREFIX]`.
-///
-/// @param prefix empty, or ends with a slash
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+/// A location in restic's syntax: `s3:https://HOST[:PORT]/BUCKET[/PREFIX]`.
+///
+/// @param prefix empty, or ends with a slash
 public record S3Location(URI endpoint, String bucket, String prefix) {
   public static final String SCHEME = "s3:";
 

@@ -57,29 +57,22 @@ public final class S3Store implements ObjectStore {
 
   private static final long SLOWEST_RATE = 8 << 10;
 
-  /// @param certificates in PEM format, trusted instead of the system's; null for those
-  public record Settings(
-      S3Location location,
-      String region,
-      S3Credentials credentials,
-      @Nullable String certificates) {}
-
   /// One version of an object.
   ///
   /// @param deleted it is a delete marker
   public record Version(
       String key, String id, long size, Instant written, boolean latest, boolean deleted) {}
 
-  private final Settings settings;
+  private final S3Settings settings;
   private final String bucket;
   private final String prefix;
   private final S3Client client;
   private volatile @Nullable Instant retainUntil;
 
-  public S3Store(Settings settings, Throttle throttle) {
+  public S3Store(S3Settings settings, Throttle throttle) {
     this.settings = settings;
-    this.bucket = settings.location.bucket();
-    this.prefix = settings.location.prefix();
+    this.bucket = settings.location().bucket();
+    this.prefix = settings.location().prefix();
     this.client = S3Clients.create(settings, throttle);
   }
 
@@ -116,7 +109,7 @@ public final class S3Store implements ObjectStore {
     } catch (DateTimeParseException e) {
       throw new StoreException(
           ProblemCode.WRONG_CLOCK,
-          settings.location + " does not report its time",
+          settings.location() + " does not report its time",
           "Check that no proxy removes the Date header.",
           e);
     }
@@ -125,7 +118,7 @@ public final class S3Store implements ObjectStore {
       throw new StoreException(
           ProblemCode.WRONG_CLOCK,
           "the clock of this host shows %s, and that of %s shows %s"
-              .formatted(before.truncatedTo(ChronoUnit.SECONDS), settings.location, server),
+              .formatted(before.truncatedTo(ChronoUnit.SECONDS), settings.location(), server),
           "Correct the clock, for example with timedatectl set-ntp true.");
     }
   }

@@ -53,8 +53,9 @@ class SharedLockTest {
 
   @Test
   void anExclusiveLockIsObserved() {
-    String lock = "{\"time\": \"%s\", \"exclusive\": true, \"hostname\": \"nas\", \"pid\": 7}";
-    Id exclusive = repository.write(ResticRepository.LOCKS, lock.formatted(now).getBytes(UTF_8));
+    String lock =
+        "{\"time\": \"%s\", \"exclusive\": true, \"hostname\": \"nas\", \"pid\": 7}".formatted(now);
+    Id exclusive = repository.write(ResticRepository.LOCKS, lock.getBytes(UTF_8));
     assertThatThrownBy(this::acquire).hasMessageContaining("exclusively by process 7 on nas");
     assertThat(locks()).containsExactly(exclusive);
   }

@@ -5,10 +5,10 @@ import io.varve.cli.UsageException;
 import io.varve.engine.model.PointInTime;
 import java.time.Instant;
 import java.time.ZoneId;
-/// The option `--as-of`.
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
+/// The option `--as-of`.
 final class AsOf {
   @Option(
       names = "--as-of",

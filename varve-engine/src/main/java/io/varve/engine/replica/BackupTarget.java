@@ -5,10 +5,10 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-/// Stores snapshots outside any pool. The engine selects or takes them, holds them as the base of
-/// the next backup, and records the target like the destination of a replica.
 import org.jspecify.annotations.Nullable;
 
+/// Stores snapshots outside any pool. The engine selects or takes them, holds them as the base of
+/// the next backup, and records the target like the destination of a replica.
 public interface BackupTarget {
   /// One atomic snapshot of a VM, or a snapshot of a disk without one.
   ///

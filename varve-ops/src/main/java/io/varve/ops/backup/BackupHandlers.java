@@ -36,10 +36,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
-/// The handlers of [BackupOperations].
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
+/// The handlers of [BackupOperations].
 public final class BackupHandlers {
   private BackupHandlers() {}
 

@@ -11,7 +11,7 @@ import io.varve.backup.Repository;
 import io.varve.backup.RepositorySettings;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
-import io.varve.backup.store.S3Store;
+import io.varve.backup.store.S3Settings;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
@@ -20,7 +20,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.TimeSpan;
-/// The handlers that add, list, lock and remove repositories.
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
@@ -36,6 +35,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
+/// The handlers that add, list, lock and remove repositories.
 final class RepositoryHandlers {
   /// A mistyped period could not be undone.
   private static final Duration LONGEST_LOCK = Duration.ofDays(3660);
@@ -91,7 +91,7 @@ final class RepositoryHandlers {
     long rate = Objects.requireNonNullElse(rate(request.rate()), known == null ? 0L : known.rate());
     Instant asOf = request.asOf() == null && known != null ? known.asOf() : request.asOf();
     if (request.location().startsWith(S3Location.SCHEME)) {
-      S3Store.Settings s3 = s3(request, known == null ? null : known.s3());
+      S3Settings s3 = s3(request, known == null ? null : known.s3());
       return new RepositorySettings(s3.location().toString(), s3, lock, rate, asOf);
     }
     if (!request.location().startsWith("/") || request.location().indexOf(0) >= 0) {
@@ -118,7 +118,7 @@ final class RepositoryHandlers {
     return rate;
   }
 
-  private static S3Store.Settings s3(AddRepository request, S3Store.@Nullable Settings known) {
+  private static S3Settings s3(AddRepository request, @Nullable S3Settings known) {
     S3Location location = S3Location.parse(request.location());
     String given = request.credentials();
     S3Credentials credentials =
@@ -135,7 +135,7 @@ final class RepositoryHandlers {
     if (!region.matches("[a-zA-Z0-9][a-zA-Z0-9-]{0,62}")) {
       throw ApiException.usage("`region` is not the name of a region", "write: `region` us-east-1");
     }
-    return new S3Store.Settings(
+    return new S3Settings(
         location,
         region,
         credentials,

@@ -2,7 +2,6 @@
 package io.varve.ops.files;
 
 import io.varve.engine.VarveException;
-/// A disk in a backup, read-only. Thread-safe.
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
@@ -14,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
+/// A disk in a backup, read-only. Thread-safe.
 final class BackupExport implements Export {
   private final ReplicaReader reader;
   private final SnapshotContent content;

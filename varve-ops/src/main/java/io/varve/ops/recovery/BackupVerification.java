@@ -6,7 +6,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
-/// Boots a backup: restores its disks under a temporary name, tests that copy, and deletes it.
 import io.varve.ops.OperationContext;
 import io.varve.ops.repository.SelectedBackup;
 import java.io.Closeable;
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
+/// Boots a backup: restores its disks under a temporary name, tests that copy, and deletes it.
 final class BackupVerification {
   private BackupVerification() {}
 

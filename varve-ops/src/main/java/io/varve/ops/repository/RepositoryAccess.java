@@ -6,7 +6,6 @@ import io.varve.backup.Backup;
 import io.varve.backup.BackupList;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
-/// Opens the repositories of a request's home.
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.ReplicaReader;
@@ -20,6 +19,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
+/// Opens the repositories of a request's home.
 public final class RepositoryAccess {
   /// Precedes the name of a repository where a pool could stand.
   public static final String PREFIX = "repo::";

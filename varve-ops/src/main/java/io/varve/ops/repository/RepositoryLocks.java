@@ -6,7 +6,6 @@ import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
-/// Extends the Object Lock of repositories, and reports its state without contacting them.
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import java.io.IOException;
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
+/// Extends the Object Lock of repositories, and reports its state without contacting them.
 public final class RepositoryLocks {
   /// Upkeep extends a lock before less than the period is left.
   private static final Duration DELAY = Duration.ofHours(6);

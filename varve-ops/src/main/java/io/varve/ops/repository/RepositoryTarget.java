@@ -11,10 +11,10 @@ import io.varve.engine.replica.BackupTarget;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
-/// A repository as the destination of one replication run. For one thread.
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
+/// A repository as the destination of one replication run. For one thread.
 public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   public static final String KEEP_ALL = "all";
 

@@ -2,10 +2,6 @@
 package io.varve.ops.repository;
 
 import io.varve.backup.Repository;
-/// The one backup that a restore reads. A reader lists only this one, or the restore would copy all
-/// others as its history. The text form is stored as the source of an unfinished restore.
-///
-/// @param asOf null for the repository's own setting
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.replica.ReplicaReader;
@@ -17,6 +13,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// The one backup that a restore reads. A reader lists only this one, or the restore would copy all
+/// others as its history. The text form is stored as the source of an unfinished restore.
+///
+/// @param asOf null for the repository's own setting
 public record SelectedBackup(String repository, String id, @Nullable Instant asOf) {
   private static final Pattern TEXT = Pattern.compile("repo::([^?]+)\\?id=(\\w+)(?:&as-of=(.+))?");
 

@@ -2,7 +2,6 @@
 package io.varve.ops.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
-/// A host with the pool `main`, and the repository `offsite` once it is added.
 
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.AddedRepository;
@@ -41,6 +40,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Random;
 
+/// A host with the pool `main`, and the repository `offsite` once it is added.
 final class BackupBed implements AutoCloseable {
   static final String REPO = "offsite";
   static final String PLACE = "repo::" + REPO;

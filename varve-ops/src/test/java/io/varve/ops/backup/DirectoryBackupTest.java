@@ -83,7 +83,7 @@ class DirectoryBackupTest {
   }
 
   private Path largestPack() throws IOException {
-    return Collections.max(files("data"), Comparator.comparing(file -> file.toFile().length()));
+    return Collections.max(files("data"), Comparator.comparingLong(file -> file.toFile().length()));
   }
 
   private static void flip(Path file, long offset) throws IOException {
@@ -222,7 +222,7 @@ class DirectoryBackupTest {
     bed.backUp("shop", "2d", null, true);
     for (int day = 1; day <= 3; day++) {
       bed.offset = Duration.ofDays(day);
-      bed.write("shop", day * MIB, 512);
+      bed.write("shop", (long) day * MIB, 512);
       assertThat(bed.upkeep().exitCode()).isZero();
     }
     assertThat(bed.list()).hasSize(2);

@@ -2,8 +2,6 @@
 package io.varve.ops.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-/// An HTTP proxy in front of an S3 server on the loopback interface, which answers some requests
-/// with an error instead.
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -14,6 +12,8 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
+/// An HTTP proxy in front of an S3 server on the loopback interface, which answers some requests
+/// with an error instead.
 final class FaultyProxy implements AutoCloseable {
   private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
 

@@ -107,7 +107,7 @@ class BackupRestoreIT {
   void aGuestBootsBeforeItsDiskIsCopied() throws Exception {
     Path pack;
     try (Stream<Path> files = Files.walk(repository.resolve("data"))) {
-      pack = files.max(Comparator.comparing(file -> file.toFile().length())).orElseThrow();
+      pack = files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
     }
     // Opening a FIFO blocks, so the copy stalls at the data of the first backup.
     Path aside = Files.move(pack, bed.folder.resolve("pack"));

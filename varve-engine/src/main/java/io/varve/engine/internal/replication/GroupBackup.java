@@ -18,10 +18,6 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
-/// Passes the selected snapshot of a [SourceGroup] to a [BackupTarget], and records the result as
-/// for a replica.
-///
-/// @param to the target's label in [ReplicationRow#destination]
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
@@ -39,6 +35,10 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
+/// Passes the selected snapshot of a [SourceGroup] to a [BackupTarget], and records the result as
+/// for a replica.
+///
+/// @param to the target's label in [ReplicationRow#destination]
 record GroupBackup(
     ReplicationDependencies dependencies, EngineServices services, SourceGroup group, String to) {
   /// Refuses a part of a VM, which would displace complete backups. Call it before the snapshot is

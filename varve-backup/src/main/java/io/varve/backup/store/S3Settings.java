@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.store;
+
+import org.jspecify.annotations.Nullable;
+
+/// How to reach a bucket.
+///
+/// @param certificates in PEM format, trusted instead of Java's; null for those
+public record S3Settings(
+    S3Location location, String region, S3Credentials credentials, @Nullable String certificates) {}
