@@ -135,14 +135,14 @@ public record BackupList(List<Backup> backups, List<String> damage) {
       throw new DamagedException(
           ProblemCode.CORRUPT_IMAGE,
           damage.getFirst() + ", and may be the backup that you want",
-          "Name an intact one, from varve backup list.");
+          "Name an intact one, from: varve backup list REPO");
     }
     if (found.isEmpty()) {
       throw new NotFoundException(
           named.isEmpty() ? ProblemCode.VM_NOT_FOUND : ProblemCode.SNAPSHOT_NOT_FOUND,
           "the repository has no backup of '%s%s'"
               .formatted(name, selector == null ? "" : "@" + selector),
-          "List its backups with varve backup list.");
+          "List its backups: varve backup list REPO");
     }
     Map<UUID, Backup> newest = new LinkedHashMap<>();
     for (Backup each : found) {

@@ -171,7 +171,7 @@ final class ObjectRetention {
       throw new RefusedException(
           ProblemCode.NOT_LOCKED,
           "objects that backups need were deleted or overwritten: " + problems.getFirst(),
-          "Their locked versions last until %s. Restore from them with --as-of TIME. varve backup check names the affected backups."
+          "Their locked versions last until %s. Restore from them with --as-of TIME. List the affected backups: varve backup check REPO"
               .formatted(earliest));
     }
     return earliest;

@@ -159,7 +159,7 @@ public final class ResticRepository {
     return new DamagedException(
         ProblemCode.CORRUPT_IMAGE,
         location + ": " + what.replaceAll("\\p{Cntrl}", " "),
-        "Find the affected backups with varve backup check --read-data.");
+        "Find the affected backups: varve backup check REPO --read-data");
   }
 
   public String location() {

@@ -14,7 +14,7 @@ import software.amazon.awssdk.awscore.exception.AwsServiceException;
 /// because a server may quote credentials in it.
 final class S3Errors {
   private static final int LONGEST_MESSAGE = 300;
-  private static final String RENEW = "Repeat varve repo add with valid --credentials.";
+  private static final String RENEW = "Add the repository again, with valid --credentials.";
 
   private S3Errors() {}
 
@@ -40,7 +40,7 @@ final class S3Errors {
           prefix
               + "the %s failed (%s)".formatted(handshake ? "TLS handshake" : "connection", detail),
           handshake
-              ? "If the server has a private CA, repeat varve repo add with --cacert FILE."
+              ? "If the server has a private CA, add the repository with --cacert FILE."
               : "Check the location and the network, then retry.");
     }
     String message = e.awsErrorDetails() == null ? null : e.awsErrorDetails().errorMessage();
@@ -82,7 +82,7 @@ final class S3Errors {
           new Cause(
               ProblemCode.NOT_ALLOWED_HERE,
               "the bucket is in another region",
-              "Repeat varve repo add with the bucket's endpoint and --region.");
+              "Add the repository again, with the bucket's endpoint and --region.");
       default -> {
         if (status == 429 || code.startsWith("SlowDown") || code.contains("Throttl")) {
           yield new Cause(

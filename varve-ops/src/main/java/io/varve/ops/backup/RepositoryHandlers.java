@@ -160,7 +160,7 @@ final class RepositoryHandlers {
       throw new RefusedException(
           ProblemCode.NOT_LOCKED,
           "repository '%s' has no period for Object Lock".formatted(entry.name()),
-          "Repeat varve repo add with --lock.");
+          "Add it again, with --lock.");
     }
     RepositoryLocks.extend(context, entry);
     return describe(entry, context);

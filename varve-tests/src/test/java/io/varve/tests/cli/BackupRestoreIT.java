@@ -55,6 +55,9 @@ class BackupRestoreIT {
         """
             .formatted(bed.diskXml("web", "vda")));
     bed.add("web");
+    Path pool = Files.createDirectory(bed.folder.resolve("new"));
+    LibvirtDaemon.give(pool);
+    varve.ok("pool", "create", "new", pool.toString());
     repository = bed.folder.resolve("repository");
     Path password = Files.writeString(bed.folder.resolve("password"), Restic.PASSWORD + "\r\n");
     assertThat(
@@ -121,7 +124,7 @@ class BackupRestoreIT {
                     "restore",
                     SOURCE,
                     "--pool",
-                    "p",
+                    "new",
                     "--as",
                     "live",
                     "--live",
@@ -140,7 +143,7 @@ class BackupRestoreIT {
     bed.virsh("destroy", "live");
     byte[] expected = varve.ok("disk", "read", "p/web", "0", "3M").bytes();
     Arrays.fill(expected, 1024, 1536, (byte) 7);
-    assertThat(varve.ok("disk", "read", "p/live", "0", "3M").bytes()).isEqualTo(expected);
+    assertThat(varve.ok("disk", "read", "new/live", "0", "3M").bytes()).isEqualTo(expected);
   }
 
   @Test
@@ -152,7 +155,7 @@ class BackupRestoreIT {
                     "verify",
                     SOURCE,
                     "--pool",
-                    "p",
+                    "new",
                     "--pattern",
                     "Booting from Hard",
                     "--libvirt",
