@@ -260,6 +260,17 @@
         <artifactId>apache-client</artifactId>
         <version>${awssdk.version}</version>
       </dependency>
+      <!-- apache-client names newer versions of these two than its HttpClient does. -->
+      <dependency>
+        <groupId>org.apache.httpcomponents</groupId>
+        <artifactId>httpcore</artifactId>
+        <version>4.4.16</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>1.17.1</version>
+      </dependency>
       <dependency>
         <groupId>org.eclipse.jetty</groupId>
         <artifactId>jetty-server</artifactId>
