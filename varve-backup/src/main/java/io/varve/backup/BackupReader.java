@@ -64,7 +64,8 @@ final class BackupReader implements ReplicaReader {
                         List.of(),
                         state == null ? null : manifest.source(),
                         List.of(),
-                        disk.generation()));
+                        disk.generation(),
+                        disk.snapshot().created()));
         if (listed.add(disk.snapshot().id())) {
           replica.snapshots().addFirst(disk.snapshot());
         }
