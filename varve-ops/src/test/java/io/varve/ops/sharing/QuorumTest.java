@@ -62,6 +62,10 @@ class QuorumTest {
           "setHook",
           "testHook",
           "unscheduleVerification",
+          // They use only this home and a backup repository.
+          "addRepository",
+          "checkBackups",
+          "lockRepository",
           // Their handlers require the quorum.
           "createPool",
           "createToken",
