@@ -53,6 +53,7 @@ class FencingRulesTest {
           "VmConnections",
           "VmDeletes",
           "VmRegistry",
+          "VmScan",
           "WriteCopy");
 
   @Test
