@@ -4,6 +4,7 @@ package io.varve.testkit;
 import java.io.Closeable;
 import java.io.File;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -306,10 +307,22 @@ public final class LibvirtDaemon implements Closeable {
         }
       }
     }
+    // Not every guest has a pid file there.
+    ProcessHandle.allProcesses().filter(this::isOwnGuest).forEach(LibvirtDaemon::end);
     try (Stream<Path> files = Files.walk(folder)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);
       }
+    }
+  }
+
+  private boolean isOwnGuest(ProcessHandle candidate) {
+    try {
+      byte[] command = Files.readAllBytes(Path.of("/proc/" + candidate.pid() + "/cmdline"));
+      return new String(command, StandardCharsets.UTF_8).startsWith(folder + "/bin/qemu-system");
+    } catch (IOException _) {
+      // It has just exited.
+      return false;
     }
   }
 

@@ -127,15 +127,27 @@ final class VmBed implements AutoCloseable {
     }
   }
 
-  /// Kills the QEMU of a domain.
+  /// Kills the QEMU of a domain, and waits until libvirt has noticed.
   void crash(int host, String vm) throws IOException {
-    String uuid = libvirt(host).virsh("domuuid", vm).ok().out().strip();
+    String uuid = query(host, "domuuid", vm);
+    String id = query(host, "domid", vm);
     ProcessHandle.allProcesses()
         .filter(each -> each.info().arguments().map(List::of).orElse(List.of()).contains(uuid))
         .forEach(qemu -> {
           qemu.destroyForcibly();
           ClusterBed.await("QEMU exits", () -> !qemu.isAlive());
         });
+    ClusterBed.await(
+        "libvirt notices the crash", () -> id.equals("-") || !id.equals(query(host, "domid", vm)));
+  }
+
+  /// The output of a `virsh` command about one domain.
+  String query(int host, String command, String vm) {
+    try {
+      return libvirt(host).virsh(command, vm).ok().out().strip();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /// Stops a host's server, and waits for the end of its lease.

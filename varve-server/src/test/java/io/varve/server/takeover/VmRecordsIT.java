@@ -150,7 +150,8 @@ class VmRecordsIT {
     }
 
     bed.await("web", "is reported", vm -> vm.run().problem() != null);
-    ClusterBed.await("db is restarted", () -> bed.domains(1).equals(List.of("db")));
+    ClusterBed.await("db is restarted", () -> bed.query(1, "domstate", "db").equals("running"));
+    assertThat(bed.domains(1)).containsExactly("db");
     assertThat(findings()).singleElement().asString().contains("VM 'web' should run");
     assertThat(bed.host(3).command(MetricsOperations.READ, new ReadMetrics()))
         .filteredOn(gauge -> gauge.name().equals("varve_cluster_vm_failed"))
@@ -188,8 +189,8 @@ class VmRecordsIT {
     assertThat(domainId("web")).isLessThan(domainId("db"));
   }
 
-  private int domainId(String vm) throws IOException {
-    return Integer.parseInt(bed.libvirt(1).virsh("domid", vm).ok().out().strip());
+  private int domainId(String vm) {
+    return Integer.parseInt(bed.query(1, "domid", vm));
   }
 
   /// `db` is known only by the copy of an earlier release, and a domain of its name keeps the
