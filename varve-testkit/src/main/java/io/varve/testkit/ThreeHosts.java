@@ -25,7 +25,9 @@ public final class ThreeHosts implements Closeable {
   /// The shared file system.
   public enum Store {
     CEPH("/usr/bin/ceph-fuse"),
-    GLUSTER("/usr/sbin/glusterd");
+    GLUSTER("/usr/sbin/glusterd"),
+    /// Each host runs its own kernel, which the script downloads.
+    NFS("/usr/sbin/sshd");
 
     private final String program;
 
@@ -146,7 +148,7 @@ public final class ThreeHosts implements Closeable {
     control("remount", host).ok();
   }
 
-  /// Cuts a host off from CephFS, and passes its locks to the others.
+  /// Cuts a host off from CephFS or NFS, and passes its locks to the others.
   public void evict(int host) throws IOException {
     disconnect(host);
     control("evict", host).ok();
@@ -156,6 +158,27 @@ public final class ThreeHosts implements Closeable {
   public void readmit(int host) throws IOException {
     connect(host);
     remount(host);
+  }
+
+  /// Makes the NFS server forget a host and its locks, although it is connected.
+  public void revokeLocks(int host) throws IOException {
+    control("evict", host).ok();
+  }
+
+  /// Sends a signal to a host's kernel on NFS. `STOP` suspends the whole host.
+  public void signalKernel(int host, String signal) throws IOException {
+    control("kernel", host, signal).ok();
+  }
+
+  /// Mounts an export of the NFS server on a host: `/pool` or `/squashed`.
+  public void mountNfs(int host, String export, String directory, String options)
+      throws IOException {
+    control("mount", host, export, directory, options).ok();
+  }
+
+  /// Cuts the power of the NFS server, and starts it again.
+  public void restartStore() throws IOException {
+    control(List.of("restart-store")).ok();
   }
 
   /// Makes CephFS full for good. Each client finds out with its next request to the store.

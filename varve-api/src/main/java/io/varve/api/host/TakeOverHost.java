@@ -12,5 +12,5 @@ public record TakeOverHost(
     @Doc("The name of the failed host.") String host,
     @Doc("Start the VMs that were running.") boolean restart,
     @Doc("Only the disks in these pools; empty for all shared pools.") List<String> pools,
-    @Doc("How long to wait for the host's locks; 120 if left out.")
+    @Doc("How long to wait for the host's locks; if left out, 120, or the NFS lease plus 30.")
         @Nullable Integer waitSeconds) {}

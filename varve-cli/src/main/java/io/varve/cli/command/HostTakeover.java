@@ -53,7 +53,8 @@ final class HostTakeover extends Action {
   @Option(
       names = "--wait-seconds",
       paramLabel = "N",
-      description = "how long to wait for the host's locks (default: 120)")
+      description =
+          "how long to wait for the host's locks (default: 120, or the NFS lease plus 30)")
   @Nullable Integer waitSeconds;
 
   @Option(names = "--dry-run", description = "show what would happen if the host failed")

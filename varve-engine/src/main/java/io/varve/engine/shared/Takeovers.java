@@ -4,6 +4,7 @@ package io.varve.engine.shared;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneChange;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -25,6 +26,12 @@ public interface Takeovers {
   /// The name by which `ceph tell` reaches the metadata server of the pool's file system; null
   /// unless that is CephFS.
   @Nullable String metadataServer(String pool);
+
+  /// How long the pool's NFS server keeps the locks of a silent host; null on other file systems.
+  @Nullable Duration lockLease(String pool);
+
+  /// The caller closes it.
+  LockMonitor monitorLocks();
 
   /// The disks of a pool that a host owns, whether or not their VMs run.
   List<DiskOwner> ownedBy(UUID pool, UUID host);

@@ -21,6 +21,7 @@ import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.pool.RootSquash;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -94,6 +95,9 @@ public final class PoolDirectory {
               .formatted(listed.get().path()));
     }
     boolean trusted = trust || listed.filter(Listed::trusted).isPresent();
+    if (!trusted && pools.find(spec.path()) == null) {
+      RootSquash.refuse(spec.path());
+    }
     SharedPool pool = pools.create(spec, trusted);
     join(pool, trusted, view);
     return announce(pool.id(), view);
@@ -107,6 +111,9 @@ public final class PoolDirectory {
           "pool-exists",
           "the cluster already has another pool named '" + name + "'",
           "Copy the disks into that pool instead; see varve help clone.");
+    }
+    if (!trust) {
+      RootSquash.refuse(varve.pools().show(name).path());
     }
     return announce(pools.share(name, trust).id(), view);
   }
@@ -188,6 +195,9 @@ public final class PoolDirectory {
   private void join(SharedPool pool, boolean trusted, ClusterView view) throws IOException {
     if (own(pool.id()).filter(known -> known.path().equals(pool.path())).isEmpty()) {
       pools.requireSafe(pool.path(), trusted);
+      if (!trusted) {
+        RootSquash.refuse(pool.path());
+      }
       probe(pool, view);
     }
     pools.add(pool.path(), trusted);
@@ -222,8 +232,8 @@ public final class PoolDirectory {
           "unsafe-store",
           "host '%s' cannot share pool '%s' with host '%s': %s"
               .formatted(self, pool.name(), host.name(), String.join("; ", broken)),
-          ("Mount the same CephFS or GlusterFS on both, without client caches or local locks. Then"
-                  + " run on %s: varve pool create %s DIR --shared")
+          ("Mount the same file system on both, without client caches or local locks. Then run"
+                  + " on %s: varve pool create %s DIR --shared")
               .formatted(self, pool.name()));
     }
     throw refusal(

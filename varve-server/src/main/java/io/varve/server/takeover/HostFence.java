@@ -3,6 +3,8 @@ package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.io.Tool;
@@ -17,6 +19,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /// Stops a failed host from writing, before its disks are taken.
 final class HostFence {
@@ -24,17 +27,33 @@ final class HostFence {
   static final String POWER_COMMAND = "fence";
 
   private static final Duration POWER_TIMEOUT = Duration.ofMinutes(2);
+  private static final long LOCK_WAIT_SECONDS = 120;
+  private static final long LEASE_MARGIN_SECONDS = 30;
 
   private final OperationContext context;
   private final TakeoverRecords records;
   private final Member host;
   private final CephFence ceph;
 
+  /// The longest lease among the NFS servers of this host's shared pools; zero without one.
+  private final Duration lease;
+
   HostFence(OperationContext context, TakeoverRecords records, Member host, CephFence ceph) {
     this.context = context;
     this.records = records;
     this.host = host;
     this.ceph = ceph;
+    this.lease =
+        SharedPools.of(context.varve()).list().stream()
+            .flatMap(
+                pool -> Stream.ofNullable(Takeovers.of(context.varve()).lockLease(pool.name())))
+            .reduce(Duration.ZERO, (a, b) -> a.compareTo(b) > 0 ? a : b);
+  }
+
+  /// How long a takeover waits for the host's locks by default.
+  Duration lockWait() {
+    return Duration.ofSeconds(
+        Math.max(LOCK_WAIT_SECONDS, lease.toSeconds() + LEASE_MARGIN_SECONDS));
   }
 
   private Path powerCommand() {
@@ -54,7 +73,11 @@ final class HostFence {
     if (ceph.applies()) {
       steps.add("evict it from CephFS");
     }
-    steps.add("wait for its locks");
+    steps.add(
+        lease.isZero()
+            ? "wait for its locks"
+            : "wait for its locks, which the NFS server releases after %d s without contact"
+                .formatted(lease.toSeconds()));
     return steps;
   }
 

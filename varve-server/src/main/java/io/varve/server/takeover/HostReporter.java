@@ -2,8 +2,10 @@
 package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.shared.LockMonitor;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
@@ -20,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Keeps the cluster's store up to date with what another host needs to take this one over.
@@ -96,7 +99,9 @@ final class HostReporter {
   }
 
   /// Reports this host's memory, and the pools in which it can run VMs.
-  void reportStatus() throws IOException {
+  ///
+  /// @param failedDisks see [LockMonitor#failedDisks]
+  void reportStatus(List<DiskAddress> failedDisks) throws IOException {
     SharedPools shared = SharedPools.of(varve);
     List<String> pools = new ArrayList<>();
     Map<String, String> unavailable = new HashMap<>();
@@ -104,6 +109,11 @@ final class HostReporter {
       VarveException why = shared.unavailable(pool.name());
       if (why == null) {
         pools.add(pool.name());
+        List<DiskAddress> failed =
+            failedDisks.stream().filter(disk -> pool.name().equals(disk.pool())).toList();
+        if (!failed.isEmpty()) {
+          unavailable.put(pool.name(), lostLocks(failed));
+        }
       } else {
         unavailable.put(pool.name(), why.reason());
       }
@@ -111,6 +121,12 @@ final class HostReporter {
     List<String> memory = Files.readAllLines(Path.of("/proc/meminfo"));
     new HostStatus(bytes(memory, "MemTotal:"), bytes(memory, "MemAvailable:"), pools, unavailable)
         .report(cluster.store(), self);
+  }
+
+  static String lostLocks(List<DiskAddress> disks) {
+    return ("the NFS server has revoked this host's locks. All I/O on %s fails until each VM is"
+            + " powered off and started again")
+        .formatted(disks.stream().map(DiskAddress::toString).collect(Collectors.joining(", ")));
   }
 
   private static long bytes(List<String> meminfo, String key) throws IOException {

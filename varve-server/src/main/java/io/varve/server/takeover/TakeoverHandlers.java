@@ -26,15 +26,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a host may be taken over, and runs the steps.
 final class TakeoverHandlers {
-  private static final int DEFAULT_WAIT_SECONDS = 120;
-
   private final Cluster cluster;
   private final TakeoverRecords records;
   private final TakeoverLocks locks;
@@ -133,8 +130,8 @@ final class TakeoverHandlers {
   }
 
   HostTakenOver takeOver(TakeOverHost request, OperationContext context) throws IOException {
-    int wait = Objects.requireNonNullElse(request.waitSeconds(), DEFAULT_WAIT_SECONDS);
-    if (wait < 0) {
+    Integer seconds = request.waitSeconds();
+    if (seconds != null && seconds < 0) {
       throw ApiException.usage("`waitSeconds` is negative", "give a number of seconds");
     }
     ClusterView view = cluster.view().requireQuorum();
@@ -152,14 +149,16 @@ final class TakeoverHandlers {
       HostReport report = report(host, request.pools(), context);
       Runnable requireFailed =
           () -> requireExpired(cluster.view().requireQuorum().named(host.name()));
-      List<String> fencing = fence(view, host, report, context).run(requireFailed);
+      HostFence fence = fence(view, host, report, context);
+      List<String> fencing = fence.run(requireFailed);
       List<String> pools =
           request.pools().isEmpty()
               ? report.pools().stream().map(PoolReport::name).toList()
               : request.pools();
       VmTakeover guests = new VmTakeover(context, copies, local, host);
       guests.adoptCopies();
-      Takeover takeover = new Takeover(context, guests, host, Duration.ofSeconds(wait));
+      Duration wait = seconds == null ? fence.lockWait() : Duration.ofSeconds(seconds);
+      Takeover takeover = new Takeover(context, guests, host, wait);
       // A fenced host cannot continue with its disks, even if it has come back.
       Runnable check = fencing.isEmpty() ? requireFailed : () -> {};
       List<HostTakenOver.Disk> disks = takeover.takeDisks(pools, check);

@@ -9,7 +9,10 @@ import io.varve.api.Response;
 import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.shared.LockMonitor;
+import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -21,7 +24,9 @@ import io.varve.ops.failover.VmRecords;
 import io.varve.server.runtime.PeriodicTasks;
 import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -108,7 +113,9 @@ public final class TakeoverService {
     tasks.start("failure-detection", DETECT, _ -> detector.check());
     tasks.start("takeover-arming", DETECT, _ -> reporter.reportOnceLeased());
     tasks.start("host-report", REPORT, _ -> reporter.reportHost());
-    tasks.start("host-status", STATUS, _ -> reporter.reportStatus());
+    LockMonitor nfs = Takeovers.of(varve).monitorLocks();
+    tasks.start("host-status", STATUS, _ -> reporter.reportStatus(nfs.failedDisks()));
+    tasks.start("nfs-locks", RETURN, _ -> announce(nfs.check(), events));
     tasks.start(
         "cluster-events",
         STATUS,
@@ -126,7 +133,28 @@ public final class TakeoverService {
       tasks.stop();
       disarm();
       currentReporter = null;
+      // In the background, because a check may be waiting for the NFS server.
+      Thread.ofPlatform().daemon().name("nfs-locks-close").start(() -> close(nfs));
     };
+  }
+
+  private void announce(List<DiskAddress> lost, ClusterEvents events) {
+    if (!lost.isEmpty()) {
+      String message = HostReporter.lostLocks(lost);
+      log.error(message);
+      events.hostFailed(
+          Owners.of(varve).self().name(),
+          lost.stream().map(DiskAddress::pool).distinct().toList(),
+          message);
+    }
+  }
+
+  private void close(LockMonitor monitor) {
+    try {
+      monitor.close();
+    } catch (IOException e) {
+      log.warning("cannot release a lock: " + e.getMessage());
+    }
   }
 
   private OperationContext context(Consumer<String> warnings) {

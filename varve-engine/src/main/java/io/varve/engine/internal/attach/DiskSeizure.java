@@ -77,7 +77,8 @@ public final class DiskSeizure {
         throw new BusyException(
             ProblemCode.BUSY,
             "host '%s' still has disk '%s' locked".formatted(owner.host().name(), disk.address()),
-            "Power it off, or evict it from the shared file system.");
+            "Power it off, or evict it from the shared file system. It keeps its locks for as"
+                + " long as its kernel reaches the storage.");
       }
     }
     for (Path layer : layers) {

@@ -4,9 +4,13 @@ package io.varve.engine.internal.cluster;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.attach.DiskSeizure;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.host.CephMount;
+import io.varve.engine.internal.host.NfsMount;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.VmConnector;
@@ -15,18 +19,24 @@ import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowType;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
+import io.varve.engine.shared.LockMonitor;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -118,6 +128,34 @@ public final class TakeoversImpl implements Takeovers {
   @Override
   public @Nullable String metadataServer(String pool) {
     return Problems.guard(() -> CephMount.metadataServer(resolver.pool(pool).root())).orElse(null);
+  }
+
+  @Override
+  public @Nullable Duration lockLease(String pool) {
+    return Problems.guard(() -> NfsMount.lease(resolver.pool(pool).root())).orElse(null);
+  }
+
+  @Override
+  public LockMonitor monitorLocks() {
+    return new SentinelLocks(() -> EngineCall.asOneLook(this::openOnNfs), Fence::stillLocks);
+  }
+
+  private List<SentinelLocks.OpenDisk> openOnNfs() throws IOException {
+    List<SentinelLocks.OpenDisk> open = new ArrayList<>();
+    for (PoolRow pool : context.read(CatalogTx::pools)) {
+      PoolSite site = new PoolSite(pool);
+      if (!site.virtual() || !NfsMount.contains(site.root())) {
+        continue;
+      }
+      for (DiskOwner owner : context.read(tx -> owners.all(tx, pool.id()))) {
+        if (owner.isExclusive() && owners.isSelf(owner.host())) {
+          DiskRow disk = resolver.again(owner.disk(), owner.address()).disk();
+          Path file = site.file(Layers.active(context, disk));
+          open.add(new SentinelLocks.OpenDisk(disk.id(), owner.address(), site.root(), file));
+        }
+      }
+    }
+    return open;
   }
 
   @Override

@@ -48,6 +48,15 @@ record Mount(Path point, String type, String source, Map<String, String> options
     return new Mount(Path.of(point(found)), fileSystem[0], fileSystem[1], options);
   }
 
+  /// A path as the kernel's mount tables and `/etc/fstab` write it.
+  static String escape(Path path) {
+    return path.toString()
+        .replace("\\", "\\134")
+        .replace(" ", "\\040")
+        .replace("\t", "\\011")
+        .replace("\n", "\\012");
+  }
+
   private static String point(String line) {
     return OCTAL
         .matcher(line.split(" ", 6)[4])

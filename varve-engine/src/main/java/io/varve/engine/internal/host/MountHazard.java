@@ -42,7 +42,7 @@ public record MountHazard(String reason, String fix) {
           "vboxsf",
           "virtiofs");
 
-  private static final String NFS_OPTIONS = "vers=4.2,hard,actimeo=0,lookupcache=none";
+  private static final String NFS_OPTIONS = "hard,actimeo=0,lookupcache=none";
 
   /// GlusterFS's client caches, and the volume option that enables each.
   private static final Map<String, String> GLUSTER_CACHES =
@@ -76,7 +76,7 @@ public record MountHazard(String reason, String fix) {
     String type = mount.type();
     return switch (type) {
       case "ceph", "fuse.ceph", "fuse.ceph-fuse" -> null;
-      case "nfs", "nfs4" -> ofNfs(mount.options(), nfsParameters.resolve("recover_lost_locks"));
+      case "nfs", "nfs4" -> ofNfs(mount, nfsParameters.resolve("recover_lost_locks"));
       case "fuse.glusterfs" -> ofGluster(mount.point().resolve(".meta"));
       default ->
           UNVERIFIED.contains(type) || type.equals("fuse") || type.startsWith("fuse.")
@@ -87,27 +87,32 @@ public record MountHazard(String reason, String fix) {
     };
   }
 
-  private static @Nullable MountHazard ofNfs(Map<String, String> options, Path recoverLostLocks)
+  private static @Nullable MountHazard ofNfs(Mount mount, Path recoverLostLocks)
       throws IOException {
+    Map<String, String> options = mount.options();
     String reason = null;
-    if (!Stream.of("acregmin", "acregmax", "acdirmin", "acdirmax")
+    if (options.getOrDefault("vers", "3").compareTo("4.1") < 0) {
+      reason = "uses an NFS version before 4.1";
+    } else if (!Stream.of("acregmin", "acregmax", "acdirmin", "acdirmax")
             .allMatch(timeout -> "0".equals(options.get(timeout)))
         || !"none".equals(options.get("lookupcache"))) {
       reason = "caches file sizes and names";
-    } else if (options.getOrDefault("vers", "3").compareTo("4.1") < 0) {
-      reason = "uses an NFS version before 4.1";
     } else if (!options.containsKey("hard")) {
       reason = "gives up on writes that time out";
     } else if (!options.getOrDefault("local_lock", "none").equals("none")) {
       reason = "keeps its locks local";
     }
     if (reason != null) {
-      return new MountHazard(reason, "Mount it with the options " + NFS_OPTIONS + ".");
+      return new MountHazard(
+          reason,
+          "Unmount it, and mount it with this line in /etc/fstab: '%s %s nfs4 %s 0 0'."
+              .formatted(mount.source(), Mount.escape(mount.point()), NFS_OPTIONS));
     }
     return Files.exists(recoverLostLocks) && read(recoverLostLocks).equals("Y")
         ? new MountHazard(
             "takes lost locks again without telling their holder",
-            "Turn off the nfs module's parameter recover_lost_locks.")
+            "Run 'echo N >%s', and remove that option from /etc/modprobe.d."
+                .formatted(recoverLostLocks))
         : null;
   }
 

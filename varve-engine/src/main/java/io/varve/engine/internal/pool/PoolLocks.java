@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// any intent in the journal.
 public final class PoolLocks {
   private static final Duration STEP = Duration.ofMillis(20);
-  static final String LOCK_FILE = "varve-pool.lock";
+  public static final String LOCK_FILE = "varve-pool.lock";
 
   /// Follows all bytes that earlier releases lock.
   private static final long MIGRATION = (1L << 62) + 2;

@@ -66,7 +66,8 @@ class MountHazardTest {
     MountHazard hazard = hazard("nfs4", options.formatted(NO_CACHE));
 
     assertThat(hazard.reason()).contains(reason);
-    assertThat(hazard.fix()).contains("hard,actimeo=0,lookupcache=none");
+    assertThat(hazard.fix())
+        .contains("server:/x " + folder + " nfs4 hard,actimeo=0,lookupcache=none 0 0");
   }
 
   @Test

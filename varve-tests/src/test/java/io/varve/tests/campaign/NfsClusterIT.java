@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.campaign;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.ThreeHosts;
+import io.varve.testkit.ToolRun;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/// A cluster on Linux's NFS client and server. Each test continues from the state that the previous
+/// one has left.
+@EnabledIfSystemProperty(named = "varve.store", matches = "nfs")
+@Tag("cluster")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class NfsClusterIT {
+  private static final String DISKS = "/pools/main/disks";
+
+  private Hosts hosts;
+  private Guest guest;
+  private GuideRun guide;
+  private Workload served;
+
+  @BeforeAll
+  void start(@TempDir Path folder) throws IOException {
+    hosts = new Hosts(folder, Duration.ofHours(2));
+    guest = new Guest(hosts);
+    guide = new GuideRun(hosts, guest);
+    served = new Workload(hosts, "a");
+    guide.createCluster();
+  }
+
+  @AfterEach
+  void report(TestInfo test) throws IOException {
+    System.out.printf(
+        "%s has ended; evidence in %s%n", test.getDisplayName(), hosts.saveEvidence());
+  }
+
+  @AfterAll
+  void stop() throws IOException {
+    if (hosts != null) {
+      hosts.timings.print();
+      hosts.close();
+    }
+  }
+
+  private String createDisk(String name) throws IOException {
+    hosts.post(1, DISKS, "{'name':'%s','size':'%s'}".formatted(name, Blocks.DISK_SIZE));
+    return file(name);
+  }
+
+  private String file(String disk) throws IOException {
+    return hosts.read(1, DISKS + "/" + disk).path("file").asString();
+  }
+
+  private List<JsonNode> members() throws IOException {
+    return hosts.read(1, "/cluster").path("members").valueStream().toList();
+  }
+
+  private List<String> storageProblems() throws IOException {
+    return members().stream().map(each -> each.path("storageProblem").asString("")).toList();
+  }
+
+  private void awaitAllHosts(String what, Predicate<String> storageProblem) throws IOException {
+    hosts.await(what, () -> storageProblems().stream().allMatch(storageProblem));
+  }
+
+  private String refusal(String name, String export, String options) throws IOException {
+    hosts.bed.mountNfs(1, export, "/mnt/" + name, options);
+    String body = "{'name':'%s','folder':'/mnt/%1$s/%1$s','shared':true}".formatted(name);
+    ToolRun run = hosts.patiently(() -> hosts.api(1, "POST", "/pools", body));
+    hosts.shell(1, "test ! -e /mnt/%s/%1$s && umount /mnt/%1$s".formatted(name)).ok();
+    assertThat(run.exit()).isNotZero();
+    return run.out();
+  }
+
+  @Test
+  @Order(1)
+  void aWrongSetUpIsRefusedWithTheLineThatFixesIt() throws IOException {
+    String options = "hard,actimeo=0,lookupcache=none";
+    assertThat(refusal("cached", "/pool", "hard"))
+        .contains("caches", "store:/pool /mnt/cached nfs4 " + options + " 0 0");
+    assertThat(refusal("old", "/pool", "vers=4.0," + options)).contains("before 4.1");
+    assertThat(refusal("squashed", "/squashed", options)).contains("(rw,sync,no_root_squash)");
+    assertThat(hosts.read(1, "/hosts/h2/takeover").path("fencing").toString()).contains("15 s");
+  }
+
+  /// One write is in the kernel's send queue, and one in its page cache.
+  @Test
+  @Order(2)
+  void writesThatAreInFlightDuringAPartitionNeverArrive() throws IOException {
+    List<String> files = List.of(createDisk("direct"), createDisk("buffered"));
+    try (FileClient direct = new FileClient(hosts, 2, "none", files.getFirst());
+        FileClient buffered = new FileClient(hosts, 2, "writeback", files.getLast())) {
+      assertThat(direct.run("write -f -P 1 0 64k")).contains("wrote");
+      assertThat(buffered.run("write -f -P 1 0 64k")).contains("wrote");
+      assertThat(buffered.run("write -P 2 0 4k")).contains("wrote");
+      hosts.bed.disconnect(2);
+      direct.send("write -P 2 0 4k");
+      buffered.send("write -f -P 2 4k 4k");
+      for (String file : files) {
+        String write = "qemu-io -t none -c 'write -f -P 3 0 64k' " + file;
+        hosts.await("the lock", () -> hosts.shell(3, write).exit() == 0);
+      }
+      hosts.bed.connect(2);
+
+      assertThat(direct.reply()).contains("Input/output error");
+      assertThat(buffered.reply()).contains("Input/output error");
+    } finally {
+      hosts.bed.connect(2);
+    }
+    hosts.shell(2, "sync -f /mnt/pool || true").ok();
+    for (String file : files) {
+      hosts.shell(1, "qemu-io -r -t none -c 'read -P 3 0 64k' " + file).ok();
+    }
+    hosts.awaitCluster();
+  }
+
+  @Test
+  @Order(3)
+  void aCloneOutlastsTheMergeOfItsTemplateAndARestartOfTheServer() throws IOException {
+    createDisk("template");
+    for (int block = 1; block <= 2; block++) {
+      String write = "qemu-io -c 'write -P %d %1$dM 64k' %s".formatted(block, file("template"));
+      hosts.shell(1, write).ok();
+      hosts.post(1, DISKS + "/template/snapshots", "{'name':'s" + block + "'}");
+    }
+    hosts.post(1, DISKS + "/template/snapshots/s2/clones", "{'name':'clone'}");
+    try (FileClient clone = new FileClient(hosts, 2, "none", file("clone"))) {
+      hosts.patiently(() -> hosts.api(1, "DELETE", DISKS + "/template/snapshots/s1", "")).ok();
+      assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out()).contains(".qcow2");
+
+      hosts.bed.restartStore();
+
+      assertThat(clone.run("read -P 1 1M 64k")).contains("read 65536/65536");
+      assertThat(clone.run("read -P 2 2M 64k")).contains("read 65536/65536");
+    }
+    hosts.awaitCluster();
+    hosts.patiently(() -> hosts.shell(1, "varve upkeep")).ok();
+    assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out()).isEmpty();
+  }
+
+  /// The old host is suspended as a whole, and resumes after the takeover.
+  @Test
+  @Order(4)
+  void aServedDiskMigratesAndIsTakenOver() throws IOException {
+    createDisk(served.disk);
+    served.start(1);
+    served.migrate(2, 3, "migration");
+    Writer old = served.writer();
+
+    long start = System.nanoTime();
+    hosts.bed.signalKernel(2, "STOP");
+    try {
+      hosts.await("the lease to expire", () -> hosts.isDown(2, 3));
+      hosts.post(3, "/hosts/h2/takeover", "{'restart':true}");
+      hosts.timings.addSince("from the suspension of a host to the end of its takeover", start);
+      served.open(3);
+      served.register();
+      served.resume();
+    } finally {
+      hosts.bed.signalKernel(2, "CONT");
+    }
+
+    hosts.await("h2 to stop its writer", old::hasExited);
+    hosts.awaitCluster();
+    served.awaitProgress();
+    served.read();
+    assertThat(HistoryChecker.check(hosts.history)).isEmpty();
+  }
+
+  @Test
+  @Order(5)
+  void aGuestFollowsTheGuideThroughAMigrationAndTwoTakeovers() throws IOException {
+    served.stop(served.writer());
+    guide.runGuest();
+  }
+
+  @Test
+  @Order(6)
+  void guestsContinueAfterTheServerRestartsDuringAMerge() throws IOException {
+    served.open(guest.host());
+    served.resume();
+    guest.start();
+    String settings = "{'takeover':'restart','takeoverDelay':10}";
+    hosts.patiently(() -> hosts.api(1, "PUT", "/pools/main/settings", settings)).ok();
+    guest.snapshot(1);
+
+    CompletableFuture<Void> merge = CompletableFuture.runAsync(this::snapshotAndMerge);
+    hosts.await(
+        "the merge", () -> merge.isDone() || hosts.get(2, "/jobs").toString().contains("merge"));
+    hosts.bed.restartStore();
+    merge.join();
+
+    guest.awaitWriting(guest.host());
+    served.awaitProgress();
+  }
+
+  private void snapshotAndMerge() {
+    try {
+      guest.snapshot(1);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  @Order(7)
+  void anOutageBeyondTheLeaseIsNamedAndStartsNoTakeover() throws IOException {
+    hosts.bed.disconnect(ThreeHosts.STORE);
+    try {
+      awaitAllHosts("the report of the outage", problem -> problem.contains("does not respond"));
+      String expired = "grep -E 'lease_expired=([3-9][0-9]|[0-9]{3})' /proc/self/mountstats";
+      hosts.await("30 s beyond the lease", () -> hosts.shell(1, expired).exit() == 0);
+      assertThat(members()).allMatch(member -> member.path("alive").asBoolean());
+    } finally {
+      hosts.bed.connect(ThreeHosts.STORE);
+    }
+
+    guest.awaitWriting(guest.host());
+    served.awaitProgress();
+    awaitAllHosts("the end of the outage", String::isEmpty);
+  }
+
+  @Test
+  @Order(8)
+  void revokedLocksAreReportedUntilTheGuestsAreRestarted() throws IOException {
+    int host = guest.host();
+    hosts.bed.revokeLocks(host);
+    hosts.await("the report", () -> storageProblems().get(host - 1).contains("main/shop"));
+    assertThat(storageProblems().get(host - 1)).contains("revoked", "main/a");
+
+    served.stop(served.writer());
+    guest.stop();
+    awaitAllHosts("the end of the report", String::isEmpty);
+    guest.start();
+    guest.stop();
+    served.open(host);
+    served.resume();
+    served.stop(served.writer());
+    assertThat(HistoryChecker.check(hosts.history)).isEmpty();
+  }
+
+  @Test
+  @Order(9)
+  void aFullExportRefusesASnapshotAndThePoolStaysIntact() throws IOException {
+    hosts.bed.run(ThreeHosts.STORE, "sh", "-c", "cat /dev/zero >/mnt/filler; sync").ok();
+    String snapshots = DISKS + "/direct/snapshots";
+    ToolRun refused = hosts.patiently(() -> hosts.api(1, "POST", snapshots, "{'name':'s'}"));
+    hosts.bed.run(ThreeHosts.STORE, "rm", "/mnt/filler").ok();
+
+    assertThat(refused.out()).contains("no-space");
+    hosts.post(1, snapshots, "{'name':'s'}");
+    hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
+    hosts
+        .shell(1, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
+        .ok();
+  }
+}
