@@ -102,8 +102,13 @@ boot_kernel() {
   kernel_ssh "$host" -o ControlMaster=yes -f -N </dev/null >>"$dir/kernel.log" 2>&1
 }
 
-# The kernel's helper processes are in its process group.
-signal_kernel() { enter "$1" bash -c 'kill -s "$0" -- -"$1"' "$2" "$(<"$bed/$1/kernel.pid")"; }
+# The kernel's process group contains its tracees and I/O threads, which must not see other signals.
+signal_kernel() {
+  local target
+  target=$(<"$bed/$1/kernel.pid")
+  [ "$2" != KILL ] || target=-$target
+  enter "$1" bash -c 'kill -s "$0" -- "$1"' "$2" "$target"
+}
 
 with_libraries=(env LD_LIBRARY_PATH="$tools/usr/lib/$(uname -m)-linux-gnu")
 
@@ -131,7 +136,7 @@ start_nfs() {
   [ -d "$tools" ] || unpack_kernel
   ssh-keygen -q -t ed25519 -N '' -C three-hosts -f "$bed/key"
   echo "10.99.1.2 $(<"$bed/key.pub")" >"$bed/known_hosts"
-  mke2fs -q -t ext4 -m 0 "$bed/export.raw" 256M
+  mke2fs -q -t ext4 -m 0 "$bed/export.raw" 1G
   boot_server
 }
 

@@ -13,16 +13,16 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
@@ -49,11 +49,14 @@ class NfsClusterIT {
     guide.createCluster();
   }
 
-  @AfterEach
-  void report(TestInfo test) throws IOException {
-    System.out.printf(
-        "%s has ended; evidence in %s%n", test.getDisplayName(), hosts.saveEvidence());
-  }
+  @RegisterExtension
+  final TestExecutionExceptionHandler evidence =
+      (test, failure) -> {
+        System.out.printf(
+            "%s failed, evidence in %s: %s%n",
+            test.getDisplayName(), hosts.saveEvidence(), failure);
+        throw failure;
+      };
 
   @AfterAll
   void stop() throws IOException {
@@ -139,8 +142,11 @@ class NfsClusterIT {
   @Order(3)
   void aCloneOutlastsTheMergeOfItsTemplateAndARestartOfTheServer() throws IOException {
     createDisk("template");
+    // The second layer is smaller, so the merge copies it into the first and replaces its file.
     for (int block = 1; block <= 2; block++) {
-      String write = "qemu-io -c 'write -P %d %1$dM 64k' %s".formatted(block, file("template"));
+      String length = block == 1 ? "1M" : "64k";
+      String write =
+          "qemu-io -c 'write -P %d %1$dM %2$s' %3$s".formatted(block, length, file("template"));
       hosts.shell(1, write).ok();
       hosts.post(1, DISKS + "/template/snapshots", "{'name':'s" + block + "'}");
     }
@@ -198,6 +204,7 @@ class NfsClusterIT {
   @Test
   @Order(6)
   void guestsContinueAfterTheServerRestartsDuringAMerge() throws IOException {
+    hosts.post(guest.host(), "/exports", "{'disk':'main/a'}");
     served.open(guest.host());
     served.resume();
     guest.start();

@@ -30,9 +30,9 @@ import java.util.function.Consumer;
 /// The program that [StaleHostIT] runs on each host. Every [Case] has a pool of its own.
 final class StaleHost {
   static final String SUSPENDED = "suspended";
-  private static final int BLOCK = 64 << 10;
+  static final int BLOCK = 64 << 10;
   private static final DiskAddress DISK = DiskAddress.parse("a");
-  private static final DiskAddress SNAPSHOT = DiskAddress.parse("a@s");
+  static final DiskAddress SNAPSHOT = DiskAddress.parse("a@s");
 
   private StaleHost() {}
 
@@ -167,23 +167,23 @@ final class StaleHost {
     }
   }
 
-  private static void merge(Varve varve) {
+  static void merge(Varve varve) {
     assertThat(varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs()))
         .singleElement()
         .matches(job -> job.state() == JobState.DONE);
   }
 
-  private static void take(Varve varve, String name) {
+  static void take(Varve varve, String name) {
     varve.snapshots().create(DISK, name, SnapshotKindChoice.AUTO);
   }
 
-  private static void write(Varve varve, int block, int blocks, int value) {
+  static void write(Varve varve, int block, int blocks, int value) {
     byte[] bytes = new byte[blocks * BLOCK];
     Arrays.fill(bytes, (byte) value);
     varve.data().write(DISK, (long) block * BLOCK, new ByteArrayInputStream(bytes), bytes.length);
   }
 
-  private static int[] blocks(Varve varve, String address) {
+  static int[] blocks(Varve varve, String address) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     int[] values = new int[5];
     varve.data().read(DiskAddress.parse(address), 0, (long) values.length * BLOCK, out);
