@@ -51,7 +51,7 @@
     <bouncycastle.version>1.84</bouncycastle.version>
     <errorprone.version>2.52.0</errorprone.version>
     <googlejavaformat.version>2.0.0</googlejavaformat.version>
-    <httpcore.version>5.3.6</httpcore.version>
+    <httpcore.version>5.4.3</httpcore.version>
     <jackson.annotations.version>2.22</jackson.annotations.version>
     <jackson.version>3.2.4</jackson.version>
     <jetty.version>12.1.15</jetty.version>
@@ -243,12 +243,7 @@
         <groupId>software.amazon.awssdk</groupId>
         <artifactId>s3</artifactId>
         <version>${awssdk.version}</version>
-        <!-- Varve uses apache-client. apache5-client needs another version of httpcore5. -->
         <exclusions>
-          <exclusion>
-            <groupId>software.amazon.awssdk</groupId>
-            <artifactId>apache5-client</artifactId>
-          </exclusion>
           <exclusion>
             <groupId>software.amazon.awssdk</groupId>
             <artifactId>netty-nio-client</artifactId>
@@ -257,19 +252,8 @@
       </dependency>
       <dependency>
         <groupId>software.amazon.awssdk</groupId>
-        <artifactId>apache-client</artifactId>
+        <artifactId>apache5-client</artifactId>
         <version>${awssdk.version}</version>
-      </dependency>
-      <!-- apache-client names newer versions of these two than its HttpClient does. -->
-      <dependency>
-        <groupId>org.apache.httpcomponents</groupId>
-        <artifactId>httpcore</artifactId>
-        <version>4.4.16</version>
-      </dependency>
-      <dependency>
-        <groupId>commons-codec</groupId>
-        <artifactId>commons-codec</artifactId>
-        <version>1.17.1</version>
       </dependency>
       <dependency>
         <groupId>org.eclipse.jetty</groupId>

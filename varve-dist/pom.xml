@@ -60,8 +60,8 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <excludeGroupIds>software.amazon,org.reactivestreams,commons-codec,commons-logging</excludeGroupIds>
-              <excludeArtifactIds>httpclient,httpcore</excludeArtifactIds>
+              <excludeGroupIds>software.amazon,org.reactivestreams</excludeGroupIds>
+              <excludeArtifactIds>httpclient5,httpcore5-h2</excludeArtifactIds>
               <outputDirectory>${project.build.directory}/varve/lib</outputDirectory>
             </configuration>
           </execution>
@@ -74,7 +74,7 @@
             </goals>
             <configuration>
               <includeScope>runtime</includeScope>
-              <includeGroupIds>software.amazon,org.reactivestreams,commons-codec,commons-logging,org.apache.httpcomponents</includeGroupIds>
+              <includeGroupIds>software.amazon,org.reactivestreams,org.apache.httpcomponents</includeGroupIds>
               <excludeArtifactIds>httpcore5</excludeArtifactIds>
               <outputDirectory>${project.build.directory}/varve/lib/s3</outputDirectory>
             </configuration>

@@ -28,8 +28,8 @@ import software.amazon.awssdk.http.ContentStreamProvider;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
 import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.SdkHttpClient;
-import software.amazon.awssdk.http.apache.ApacheHttpClient;
-import software.amazon.awssdk.http.apache.ProxyConfiguration;
+import software.amazon.awssdk.http.apache5.Apache5HttpClient;
+import software.amazon.awssdk.http.apache5.ProxyConfiguration;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
@@ -76,10 +76,9 @@ final class S3Clients {
   }
 
   /// The JDK's client loses the answer if the server refuses an upload early, as for a full bucket.
-  @SuppressWarnings("deprecation") // Its successor needs another version of httpcore5.
   private static SdkHttpClient http(@Nullable String certificates) {
-    ApacheHttpClient.Builder builder =
-        ApacheHttpClient.builder()
+    Apache5HttpClient.Builder builder =
+        Apache5HttpClient.builder()
             .connectionTimeout(Duration.ofSeconds(15))
             .socketTimeout(Duration.ofSeconds(120))
             .proxyConfiguration(
