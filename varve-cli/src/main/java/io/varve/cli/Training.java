@@ -46,6 +46,10 @@ final class Training {
           "disk import main/i %s/f.qcow2",
           "disk resize f 128M",
           "disk delete c --yes",
+          "repo add r %s/repository",
+          "backup create main/f r",
+          "disk write f 0",
+          "backup create main/f r",
           "io d",
           "doctor",
           "disk show missing",
@@ -67,6 +71,6 @@ final class Training {
         OutputStream.nullOutputStream(),
         OutputStream.nullOutputStream(),
         Terminal.Tty.NONE,
-        Map.of("VARVE_HOME", folder + "/home", "LC_ALL", "C.UTF-8"));
+        Map.of("VARVE_HOME", folder + "/home", "LC_ALL", "C.UTF-8", "RESTIC_PASSWORD", "training"));
   }
 }

@@ -4,8 +4,10 @@ package io.varve.backup.restic;
 import com.github.luben.zstd.Zstd;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -18,6 +20,13 @@ import org.jspecify.annotations.Nullable;
 public final class BlobWriter implements AutoCloseable {
   private static final int PACK_BYTES = 16 << 20;
   private static final int PACK_BLOBS = 8192;
+  private static final int HEADER_ENTRY = 9 + Id.LENGTH;
+  private static final int LARGEST_TRAILER =
+      PACK_BLOBS * HEADER_ENTRY + Key.OVERHEAD + Integer.BYTES;
+
+  /// Enough unless a pack's last blob has more than 1 MiB.
+  private static final int BUFFER_BYTES = PACK_BYTES + (1 << 20) + Key.OVERHEAD + LARGEST_TRAILER;
+
   private static final long INDEX_BYTES = 256 << 20;
 
   /// Keeps an index file below restic's limit of 8 MiB.
@@ -29,18 +38,27 @@ public final class BlobWriter implements AutoCloseable {
   private record Encoded(
       Id id, boolean tree, byte @Nullable [] sealed, int plainLength, Consumer<Id> receiver) {}
 
+  /// A blob in the open pack.
+  private record Entry(Id id, boolean tree, int length, int plainLength) {}
+
+  private record Uploaded(List<Blob> blobs, ByteBuffer buffer) {}
+
   private final ResticRepository repository;
   private final BlobIndex index;
   private final SharedLock lock;
   private final Tasks<Encoded> encoders;
-  private final Tasks<List<Blob>> uploads;
+  private final Tasks<Uploaded> uploads;
 
   /// The data blobs that are in a pack which is not uploaded yet.
   private final Set<Id> inFlight = new HashSet<>();
 
   private final List<List<Blob>> unindexed = new ArrayList<>();
-  private List<Encoded> pack = new ArrayList<>();
-  private int packBytes;
+
+  /// Packs outlive a young collection, so new buffers for each would fill the old generation.
+  private final Deque<ByteBuffer> spareBuffers = new ArrayDeque<>();
+
+  private List<Entry> pack = new ArrayList<>();
+  private ByteBuffer packContent = ByteBuffer.allocate(0);
   private long storedBytes;
 
   /// @param index has the blobs that need no upload, and receives the new ones
@@ -103,54 +121,58 @@ public final class BlobWriter implements AutoCloseable {
         || (!blob.tree && !inFlight.add(blob.id))) {
       return;
     }
-    pack.add(blob);
-    packBytes += sealed.length;
+    pack.add(new Entry(blob.id, blob.tree, sealed.length, blob.plainLength));
+    if (packContent.remaining() < sealed.length + LARGEST_TRAILER) {
+      int needed = packContent.position() + sealed.length + LARGEST_TRAILER;
+      packContent = ByteBuffer.allocate(Math.max(needed, BUFFER_BYTES)).put(packContent.flip());
+    }
+    packContent.put(sealed);
     storedBytes += sealed.length;
-    if (packBytes >= PACK_BYTES || pack.size() == PACK_BLOBS) {
+    if (packContent.position() >= PACK_BYTES || pack.size() == PACK_BLOBS) {
       closePack();
     }
   }
 
   private void closePack() {
-    List<Encoded> blobs = pack;
-    int bytes = packBytes;
-    pack = new ArrayList<>();
-    packBytes = 0;
-    if (!blobs.isEmpty()) {
-      uploads.submit(() -> upload(blobs, bytes));
+    if (!pack.isEmpty()) {
+      List<Entry> blobs = pack;
+      ByteBuffer content = packContent;
+      pack = new ArrayList<>();
+      packContent = ByteBuffer.allocate(0);
+      uploads.submit(() -> upload(blobs, content));
+      packContent = Objects.requireNonNullElse(spareBuffers.poll(), packContent);
     }
   }
 
   /// A pack is `blobs || sealed header || length of that header`.
-  private List<Blob> upload(List<Encoded> blobs, int bytes) {
+  private Uploaded upload(List<Entry> blobs, ByteBuffer content) {
     ByteBuffer header =
-        ByteBuffer.allocate(blobs.size() * (9 + Id.LENGTH)).order(ByteOrder.LITTLE_ENDIAN);
-    for (Encoded blob : blobs) {
+        ByteBuffer.allocate(blobs.size() * HEADER_ENTRY).order(ByteOrder.LITTLE_ENDIAN);
+    for (Entry blob : blobs) {
       header.put((byte) ((blob.tree ? 1 : 0) | (blob.plainLength == 0 ? 0 : 2)));
-      header.putInt(Objects.requireNonNull(blob.sealed).length);
+      header.putInt(blob.length);
       if (blob.plainLength != 0) {
         header.putInt(blob.plainLength);
       }
       header.put(blob.id.bytes());
     }
     byte[] sealedHeader = repository.key().seal(Arrays.copyOf(header.array(), header.position()));
-    byte[] content = new byte[bytes + sealedHeader.length + Integer.BYTES];
-    ByteBuffer file = ByteBuffer.wrap(content).order(ByteOrder.LITTLE_ENDIAN);
-    blobs.forEach(blob -> file.put(Objects.requireNonNull(blob.sealed)));
-    file.put(sealedHeader).putInt(sealedHeader.length);
+    content.order(ByteOrder.LITTLE_ENDIAN).put(sealedHeader).putInt(sealedHeader.length).flip();
     Id id = Id.of(content);
     repository.store().put(ResticRepository.packKey(id), content);
+
     List<Blob> entries = new ArrayList<>();
     long offset = 0;
-    for (Encoded blob : blobs) {
-      int length = Objects.requireNonNull(blob.sealed).length;
-      entries.add(new Blob(blob.id, blob.tree, id, offset, length, blob.plainLength));
-      offset += length;
+    for (Entry blob : blobs) {
+      entries.add(new Blob(blob.id, blob.tree, id, offset, blob.length, blob.plainLength));
+      offset += blob.length;
     }
-    return entries;
+    return new Uploaded(entries, content);
   }
 
-  private void uploaded(List<Blob> blobs) {
+  private void uploaded(Uploaded result) {
+    spareBuffers.add(result.buffer.clear());
+    List<Blob> blobs = result.blobs;
     for (Blob blob : blobs) {
       index.add(blob);
       inFlight.remove(blob.id());

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
+import io.varve.backup.store.Digests;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -15,11 +14,11 @@ public record Id(long a, long b, long c, long d) {
   private static final Pattern HEX = Pattern.compile("[0-9a-f]{64}");
 
   public static Id of(byte[] content) {
-    try {
-      return read(ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(content)));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
-    }
+    return of(ByteBuffer.wrap(content));
+  }
+
+  static Id of(ByteBuffer content) {
+    return read(ByteBuffer.wrap(Digests.of("SHA-256", content)));
   }
 
   private static Id read(ByteBuffer bytes) {

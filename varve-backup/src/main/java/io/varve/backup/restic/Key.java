@@ -3,6 +3,7 @@ package io.varve.backup.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.backup.store.Digests;
 import java.io.ByteArrayOutputStream;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
@@ -14,8 +15,6 @@ import javax.crypto.Cipher;
 import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 import org.bouncycastle.crypto.generators.SCrypt;
-import org.bouncycastle.crypto.macs.Poly1305;
-import org.bouncycastle.crypto.params.KeyParameter;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -78,7 +77,7 @@ public final class Key {
   public byte[] seal(byte[] plain) {
     byte[] sealed = Arrays.copyOf(random(BLOCK), plain.length + OVERHEAD);
     try {
-      counterMode(sealed, 0).doFinal(plain, 0, plain.length, sealed, BLOCK);
+      crypt(counterMode(sealed, 0), plain, 0, plain.length, sealed, BLOCK);
       System.arraycopy(mac(sealed, 0, plain.length), 0, sealed, BLOCK + plain.length, BLOCK);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("every Java has AES", e);
@@ -93,12 +92,25 @@ public final class Key {
     }
     try {
       byte[] stored = Arrays.copyOfRange(buffer, offset + length - BLOCK, offset + length);
-      return MessageDigest.isEqual(stored, mac(buffer, offset, length - OVERHEAD))
-          ? counterMode(buffer, offset).doFinal(buffer, offset + BLOCK, length - OVERHEAD)
-          : null;
+      if (!MessageDigest.isEqual(stored, mac(buffer, offset, length - OVERHEAD))) {
+        return null;
+      }
+      byte[] plain = new byte[length - OVERHEAD];
+      crypt(counterMode(buffer, offset), buffer, offset + BLOCK, plain.length, plain, 0);
+      return plain;
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("every Java has AES", e);
     }
+  }
+
+  private static void crypt(Cipher cipher, byte[] in, int from, int length, byte[] out, int to)
+      throws GeneralSecurityException {
+    int written = 0;
+    for (int at = 0; at < length; at += Digests.SLICE) {
+      written +=
+          cipher.update(in, from + at, Math.min(Digests.SLICE, length - at), out, to + written);
+    }
+    cipher.doFinal(out, to + written);
   }
 
   private Cipher counterMode(byte[] message, int offset) throws GeneralSecurityException {
@@ -117,12 +129,7 @@ public final class Key {
     aes.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(bytes, 32, BLOCK, "AES"));
     byte[] oneTime = Arrays.copyOfRange(bytes, 48, 48 + 2 * BLOCK);
     aes.doFinal(message, offset, BLOCK, oneTime, BLOCK);
-    Poly1305 poly = new Poly1305();
-    poly.init(new KeyParameter(oneTime));
-    poly.update(message, offset + BLOCK, length);
-    byte[] mac = new byte[BLOCK];
-    poly.doFinal(mac, 0);
-    return mac;
+    return Poly1305.mac(oneTime, message, offset + BLOCK, length);
   }
 
   /// A file for `keys/` that contains this key under a password.

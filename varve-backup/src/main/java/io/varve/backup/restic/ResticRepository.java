@@ -33,12 +33,12 @@ import tools.jackson.databind.node.ObjectNode;
 /// The files of an open repository. Thread-safe. Damage is a [DamagedException] with the code
 /// `CORRUPT_IMAGE`.
 public final class ResticRepository {
+  public static final String CONFIG = "config";
   public static final String SNAPSHOTS = "snapshots";
   public static final String INDEX = "index";
   static final String LOCKS = "locks";
   static final int COMPRESSION_LEVEL = 3;
 
-  private static final String CONFIG = "config";
   private static final int VERSION = 2;
   private static final byte COMPRESSED = 2;
   private static final int PARALLEL_READS = 4;

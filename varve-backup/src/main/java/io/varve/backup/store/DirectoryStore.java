@@ -7,6 +7,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -114,10 +115,10 @@ public final class DirectoryStore implements ObjectStore {
   }
 
   @Override
-  public void put(String key, byte[] content) {
+  public void put(String key, ByteBuffer content) {
     requirePresent();
     if (key.startsWith("data/")) {
-      throttle.acquire(content.length);
+      throttle.acquire(content.remaining());
     }
     Path file = root.resolve(key);
     try {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.store;
 
+import java.nio.ByteBuffer;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -25,8 +26,14 @@ public interface ObjectStore extends AutoCloseable {
   /// Returns fewer bytes if the object ends earlier, and null if it does not exist.
   byte @Nullable [] get(String key, long offset, int length);
 
-  /// Atomic, and durable when it returns.
-  void put(String key, byte[] content);
+  default void put(String key, byte[] content) {
+    put(key, ByteBuffer.wrap(content));
+  }
+
+  /// Atomic, and durable when it returns. The caller may then reuse the buffer.
+  ///
+  /// @param content is backed by an array
+  void put(String key, ByteBuffer content);
 
   /// Does nothing if the object does not exist.
   void delete(String key);

@@ -3,6 +3,7 @@ package io.varve.backup.store;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
@@ -52,7 +53,7 @@ public final class PointInTimeStore implements ObjectStore {
   }
 
   @Override
-  public void put(String key, byte[] content) {
+  public void put(String key, ByteBuffer content) {
     throw readOnly();
   }
 

@@ -9,8 +9,7 @@ import io.varve.engine.StoreException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -229,37 +228,35 @@ public final class S3Store implements ObjectStore {
   }
 
   @Override
-  public void put(String key, byte[] content) {
+  public void put(String key, ByteBuffer content) {
     put(key, content, key.startsWith("locks/") ? null : retainUntil);
   }
 
   /// Returns the id of the new version, if the bucket has versions.
-  private Optional<String> put(String key, byte[] content, @Nullable Instant until) {
+  private Optional<String> put(String key, ByteBuffer content, @Nullable Instant until) {
     PutObjectRequest.Builder request =
         PutObjectRequest.builder()
             .bucket(bucket)
             .key(prefix + key)
             // AWS requires it with Object Lock.
-            .contentMD5(md5(content))
+            .contentMD5(Base64.getEncoder().encodeToString(Digests.of("MD5", content)))
             .overrideConfiguration(each ->
                 each.apiCallAttemptTimeout(
-                    UPLOAD_TIMEOUT.plusSeconds(content.length / SLOWEST_RATE)));
+                    UPLOAD_TIMEOUT.plusSeconds(content.remaining() / SLOWEST_RATE)));
     if (until != null) {
       request.objectLockMode(ObjectLockMode.COMPLIANCE).objectLockRetainUntilDate(until);
     }
     RequestBody body =
         RequestBody.fromContentProvider(
-            () -> new ByteArrayInputStream(content), content.length, "application/octet-stream");
+            () ->
+                new ByteArrayInputStream(
+                    content.array(),
+                    content.arrayOffset() + content.position(),
+                    content.remaining()),
+            content.remaining(),
+            "application/octet-stream");
     return Optional.ofNullable(
         call("write " + key, () -> client.putObject(request.build(), body)).versionId());
-  }
-
-  private static String md5(byte[] content) {
-    try {
-      return Base64.getEncoder().encodeToString(MessageDigest.getInstance("MD5").digest(content));
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has MD5", e);
-    }
   }
 
   @Override
@@ -290,6 +287,14 @@ public final class S3Store implements ObjectStore {
         .orElse(null);
   }
 
+  /// The end of the latest version's retention; null if it has none, or if the access key may not
+  /// read it.
+  public @Nullable Instant retention(String key) {
+    return call(
+            "read " + key, () -> client.headObject(each -> each.bucket(bucket).key(prefix + key)))
+        .objectLockRetainUntilDate();
+  }
+
   /// Sets or extends a version's retention in compliance mode.
   public void retain(String key, String version, Instant until) {
     call(
@@ -314,7 +319,9 @@ public final class S3Store implements ObjectStore {
     Instant until = now.plus(LARGEST_SKEW.multipliedBy(2)).truncatedTo(ChronoUnit.SECONDS);
     String version;
     try {
-      version = put(key, content, until).orElseThrow(() -> notEnforced("it keeps no versions"));
+      version =
+          put(key, ByteBuffer.wrap(content), until)
+              .orElseThrow(() -> notEnforced("it keeps no versions"));
     } catch (StoreException e) {
       throw e.code() == ProblemCode.NOT_ALLOWED_HERE ? notEnforced(e.reason()) : e;
     }

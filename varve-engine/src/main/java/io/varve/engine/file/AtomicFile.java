@@ -71,14 +71,19 @@ public final class AtomicFile {
 
   /// Creates or replaces the file.
   public void write(byte[] content) throws IOException {
-    store(content, true);
+    write(ByteBuffer.wrap(content));
+  }
+
+  /// Does not change the buffer's position.
+  public void write(ByteBuffer content) throws IOException {
+    store(content.duplicate(), true);
   }
 
   /// Creates the file, in UTF-8.
   ///
   /// @throws FileAlreadyExistsException if it exists; it is not changed
   public void create(String text) throws IOException {
-    store(text.getBytes(StandardCharsets.UTF_8), false);
+    store(StandardCharsets.UTF_8.encode(text), false);
   }
 
   /// Deletes the file. Returns false if it did not exist.
@@ -107,7 +112,7 @@ public final class AtomicFile {
     }
   }
 
-  private void store(byte[] content, boolean replace) throws IOException {
+  private void store(ByteBuffer content, boolean replace) throws IOException {
     Path temporary =
         singleWriter
             ? file.resolveSibling(file.getFileName() + TEMPORARY)
@@ -122,7 +127,7 @@ public final class AtomicFile {
               ? FileStorage.create(temporary, LockMode.NONE)
               : FileStorage.open(temporary, FileAccess.READ_WRITE, LockMode.NONE)) {
         preparation.prepare(temporary);
-        storage.write(0, ByteBuffer.wrap(content));
+        storage.write(0, content);
         if (durable) {
           storage.flush();
         }

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup.store;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+
+/// Hashes large buffers.
+public final class Digests {
+  /// The bytes for one call of a hash or a cipher. The JVM uses the CPU's instructions for them
+  /// only after thousands of calls, however much data each one has.
+  public static final int SLICE = 2048;
+
+  private Digests() {}
+
+  /// Does not change the buffer's position.
+  ///
+  /// @param algorithm one that every Java has
+  public static byte[] of(String algorithm, ByteBuffer content) {
+    try {
+      MessageDigest digest = MessageDigest.getInstance(algorithm);
+      int end = content.arrayOffset() + content.limit();
+      for (int at = content.arrayOffset() + content.position(); at < end; at += SLICE) {
+        digest.update(content.array(), at, Math.min(SLICE, end - at));
+      }
+      return digest.digest();
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java has " + algorithm, e);
+    }
+  }
+}
