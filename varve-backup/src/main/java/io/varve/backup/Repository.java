@@ -45,7 +45,8 @@ public final class Repository implements AutoCloseable {
       InstantSource clock, String host, ProgressListener progress, Consumer<String> warnings) {}
 
   /// @param created the repository did not exist
-  public record Added(Repositories.Entry entry, boolean created) {}
+  /// @param lockedUntil if the settings have no period: the end of a lock that another host has set
+  public record Added(Repositories.Entry entry, boolean created, @Nullable Instant lockedUntil) {}
 
   /// @param backup the new backup, or the newest one if that already had the same snapshot
   /// @param expired the backups that the retention has deleted
@@ -170,7 +171,14 @@ public final class Repository implements AutoCloseable {
       }
       FileCache none = new FileCache(null, environment.warnings);
       String id = new ResticRepository(store, key, location, none).readConfig();
-      return new Added(new Repositories.Entry(name, id, key.encode(), settings), create);
+      boolean unlocked =
+          !create && known == null && settings.lock() == null && settings.asOf() == null;
+      return new Added(
+          new Repositories.Entry(name, id, key.encode(), settings),
+          create,
+          unlocked && connection.bucket != null
+              ? connection.bucket.retention(ResticRepository.CONFIG)
+              : null);
     }
   }
 

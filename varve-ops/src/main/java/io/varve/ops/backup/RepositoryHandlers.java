@@ -69,6 +69,15 @@ final class RepositoryHandlers {
           "%s now has another repository than '%s'".formatted(settings.location(), name),
           "To use that one, remove the old one first: varve repo remove " + name);
     }
+    Instant lockedUntil = added.lockedUntil();
+    if (request.lock() == null
+        && lockedUntil != null
+        && lockedUntil.isAfter(context.clock().instant())) {
+      throw ApiException.usage(
+          "%s is under Object Lock until %s, and this host has no period for it"
+              .formatted(settings.location(), lockedUntil),
+          "add `lock` with the period, such as 30d; or `lock` none, to leave new backups unlocked");
+    }
     home.put(added.entry());
     if (RepositoryLocks.isLocked(added.entry())) {
       RepositoryLocks.extend(context, added.entry());
