@@ -14,4 +14,17 @@ public record ScheduleVerification(
     @Doc("As for `verifyVm`.") @Nullable String pattern,
     @Doc("As for `verifyVm`.") @Nullable String timeout,
     @Doc("As for `verifyVm`.") @Nullable String libvirt,
-    @Doc("As for `verifyVm`.") @Nullable List<String> exclude) {}
+    @Doc("As for `verifyVm`.") @Nullable List<String> exclude,
+    @Doc("Test the VM's newest backup in this repository, by restoring it into `pool`.")
+        @Nullable String repository) {
+  public ScheduleVerification(
+      String vm,
+      @Nullable String pool,
+      String every,
+      @Nullable String pattern,
+      @Nullable String timeout,
+      @Nullable String libvirt,
+      @Nullable List<String> exclude) {
+    this(vm, pool, every, pattern, timeout, libvirt, exclude, null);
+  }
+}

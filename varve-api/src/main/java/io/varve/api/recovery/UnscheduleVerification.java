@@ -6,4 +6,11 @@ import org.jspecify.annotations.Nullable;
 
 @Doc("Ends the periodic boot tests of a VM.")
 public record UnscheduleVerification(
-    String vm, @Doc("The pool, if the schedule names one.") @Nullable String pool) {}
+    String vm,
+    @Doc("The pool, if the schedule names one.") @Nullable String pool,
+    @Doc("The repository, for the tests of a backup. `pool` is then ignored.")
+        @Nullable String repository) {
+  public UnscheduleVerification(String vm, @Nullable String pool) {
+    this(vm, pool, null);
+  }
+}

@@ -13,4 +13,6 @@ public record VerificationSchedule(
     @Doc("Null if it waits for the guest agent.") @Nullable String pattern,
     long timeoutSeconds,
     @Doc("When it last ran.") @Nullable Instant last,
-    @Doc("Why that run failed.") @Nullable String problem) {}
+    @Doc("Why that run failed.") @Nullable String problem,
+    @Doc("It tests the newest backup in this repository, by restoring it into `pool`.")
+        @Nullable String repository) {}

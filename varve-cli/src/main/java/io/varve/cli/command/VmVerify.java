@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
           + " devices in the definition are left out.",
       "",
       "A backup is repo::NAME/VM. It is restored into --pool for the test, as VM-verify-ID, and"
-          + " then deleted. Its result is not stored.",
+          + " then deleted. Only a scheduled test stores its result.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -101,36 +101,35 @@ final class VmVerify extends Action {
     String[] parts = source.split("@", 2);
     String snapshot = parts.length == 2 ? parts[1] : null;
     int slash = parts[0].indexOf('/');
-    String pool = slash < 0 ? null : parts[0].substring(0, slash);
+    String place = slash < 0 ? null : parts[0].substring(0, slash);
     String vm = parts[0].substring(slash + 1);
-    boolean backup = pool != null && pool.startsWith("repo::");
-    if (backup ? every != null : scratch != null) {
+    String repository = place != null && place.startsWith("repo::") ? RepoGroup.name(place) : null;
+    if (repository == null && scratch != null) {
       throw new UsageException(
-          "--pool is only for backups, and their tests cannot be scheduled",
-          "write: varve vm verify repo::offsite/shop --pool main");
+          "--pool is only for backups", "write: varve vm verify repo::offsite/shop --pool main");
     }
-    if (pool != null && backup) {
+    String pool = repository == null ? place : scratch;
+    if (every == null) {
       verify(
           session,
-          new VerifyVm(
-              vm, scratch, snapshot, pattern, timeout, libvirt, exclude, RepoGroup.name(pool)));
-    } else if (every == null) {
-      verify(session, new VerifyVm(vm, pool, snapshot, pattern, timeout, libvirt, exclude));
+          new VerifyVm(vm, pool, snapshot, pattern, timeout, libvirt, exclude, repository));
     } else if (snapshot != null) {
       throw new UsageException("a schedule always tests the newest snapshot", "omit @" + snapshot);
     } else if (every.equals("never")) {
       session.answer(
-          session.call(VerificationOperations.UNSCHEDULE, new UnscheduleVerification(vm, pool)),
+          session.call(
+              VerificationOperations.UNSCHEDULE, new UnscheduleVerification(vm, pool, repository)),
           "vm %s: boot tests are no longer scheduled".formatted(source));
     } else {
       VerificationSchedule schedule =
           session.call(
               VerificationOperations.SCHEDULE,
-              new ScheduleVerification(vm, pool, every, pattern, timeout, libvirt, exclude));
+              new ScheduleVerification(
+                  vm, pool, every, pattern, timeout, libvirt, exclude, repository));
       session.answer(
           schedule,
-          "vm %s: 'varve upkeep' boots its newest snapshot every %s"
-              .formatted(source, schedule.every()));
+          "vm %s: 'varve upkeep' boots its newest %s every %s"
+              .formatted(source, repository == null ? "snapshot" : "backup", schedule.every()));
     }
   }
 
@@ -172,7 +171,8 @@ final class VmVerify extends Action {
     session.answer(all, table, "no snapshot has been verified");
     for (VerificationSchedule each :
         session.script() ? List.<VerificationSchedule>of() : all.schedules()) {
-      String subject = each.pool() == null ? each.vm() : each.pool() + "/" + each.vm();
+      String place = each.repository() == null ? each.pool() : "repo::" + each.repository();
+      String subject = place == null ? each.vm() : place + "/" + each.vm();
       String problem = each.problem() == null ? "" : "; ! " + each.problem();
       session.also(List.of("%s is tested every %s%s".formatted(subject, each.every(), problem)));
     }

@@ -37,6 +37,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.relocate.RelocationsImpl;
 import io.varve.engine.internal.replication.CopiesImpl;
 import io.varve.engine.internal.restore.RestoresImpl;
+import io.varve.engine.internal.restore.TemporaryRestores;
 import io.varve.engine.internal.restore.VerificationsImpl;
 import io.varve.engine.internal.schedule.DefinitionEdits;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -370,7 +371,12 @@ public final class Engine
 
   @Override
   public Verifications verifications() {
-    return new VerificationsImpl(parts.context(), parts.resolver(), parts.connector(), vms);
+    return new VerificationsImpl(
+        parts.context(),
+        parts.resolver(),
+        parts.connector(),
+        vms,
+        new TemporaryRestores(parts.context(), parts.resolver(), restores(), services.disks()));
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmCloneChange;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -30,17 +31,35 @@ public interface Verifications {
   /// @param pattern a regular expression for the serial console; null for the guest agent
   /// @param libvirt the daemon's URI; null for that of the registered VM, or the system's
   /// @param exclude the devices of disks to boot without
+  /// @param repository has the backup to boot, which is restored into `pool`; null for a snapshot
   record Spec(
       @Nullable String pool,
       String vm,
       @Nullable String pattern,
       Duration timeout,
       @Nullable String libvirt,
-      List<String> exclude) {
-    /// `VM` or `POOL/VM`.
+      List<String> exclude,
+      @Nullable String repository) {
+    /// `VM`, `POOL/VM` or `repo::NAME/VM`.
     public String subject() {
-      return pool == null ? vm : pool + "/" + vm;
+      return subject(repository, pool, vm);
     }
+
+    public static String subject(@Nullable String repository, @Nullable String pool, String vm) {
+      return repository != null
+          ? "repo::" + repository + "/" + vm
+          : pool == null ? vm : pool + "/" + vm;
+    }
+  }
+
+  /// Reads the backups that specs with a repository refer to.
+  interface Backups {
+    /// Returns the [Restores.Spec#source] of one backup.
+    ///
+    /// @param snapshot null for the newest one
+    String select(Spec spec, @Nullable String snapshot) throws IOException;
+
+    Restores.Transport transport(Restores.Spec restore);
   }
 
   /// The latest test of one snapshot. It is deleted with the snapshot.
@@ -66,24 +85,25 @@ public interface Verifications {
   record Schedule(Spec spec, Cadence every, @Nullable Instant last, @Nullable String problem) {}
 
   /// Boots a temporary clone without a network, and records the result. A guest that does not boot
-  /// is a result, not an exception.
+  /// is a result, not an exception. A backup is restored first; its disks and its result are then
+  /// deleted.
   ///
   /// @param snapshot null for the newest one of the current branch
-  Outcome verify(Spec spec, @Nullable String snapshot);
+  Outcome verify(Spec spec, @Nullable String snapshot, Backups backups);
 
   /// The results in all pools, oldest first.
   List<Result> results();
 
   /// Creates or replaces the schedule of a subject.
-  Schedule schedule(Spec spec, Cadence every);
+  Schedule schedule(Spec spec, Cadence every, Backups backups);
 
   /// Returns false if the subject had no schedule.
   boolean unschedule(String subject);
 
   List<Schedule> schedules();
 
-  /// Runs the schedules that are due.
+  /// Runs the schedules that are due, and deletes the disks that killed tests have restored.
   ///
   /// @param pool only the VMs in this pool; null for all
-  void runDue(@Nullable String pool, Consumer<UpkeepEvent> events);
+  void runDue(@Nullable String pool, Backups backups, Consumer<UpkeepEvent> events);
 }

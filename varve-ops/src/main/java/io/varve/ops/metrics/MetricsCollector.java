@@ -304,7 +304,7 @@ public final class MetricsCollector {
     promises.bootTests().addAll(VerificationHandlers.latest(context));
     promises.bootSchedules().addAll(VerificationHandlers.schedules(context));
     for (VerificationSchedule each : promises.bootSchedules()) {
-      String name = each.pool() == null ? each.vm() : each.pool() + "/" + each.vm();
+      String name = VerificationHandlers.subject(each);
       add(Metric.SCHEDULE_FAILED, Map.of("kind", "verify", "name", name), each.problem() != null);
     }
   }

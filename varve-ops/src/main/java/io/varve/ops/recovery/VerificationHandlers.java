@@ -23,7 +23,6 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.machine.VmResults;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -46,7 +45,7 @@ public final class VerificationHandlers {
     handlers.add(VerificationOperations.UNSCHEDULE, VerificationHandlers::unschedule);
   }
 
-  public static VerifiedVm verify(VerifyVm request, OperationContext context) throws IOException {
+  public static VerifiedVm verify(VerifyVm request, OperationContext context) {
     ConsolePatterns.authorize(context.caller(), request.pattern());
     Verifications.Spec spec =
         new Verifications.Spec(
@@ -55,17 +54,29 @@ public final class VerificationHandlers {
             request.pattern(),
             timeout(request.timeout()),
             request.libvirt(),
-            RestoreHandlers.devices(request.exclude()));
-    String repository = request.repository();
+            RestoreHandlers.devices(request.exclude()),
+            repository(request.repository(), request.pool()));
     Verifications.Outcome outcome =
-        repository == null
-            ? Verifications.of(context.varve()).verify(spec, request.snapshot())
-            : BackupVerification.run(context, repository, spec, request.snapshot());
+        Verifications.of(context.varve())
+            .verify(spec, request.snapshot(), new BackupVerification(context));
     Verifications.Result result = outcome.result();
     context.concerns(result.pool());
     return new VerifiedVm(
-        of(result, repository == null ? result.vm() : spec.vm(), context),
+        of(result, spec.repository() == null ? result.vm() : spec.vm(), context),
         VmResults.changes(outcome.changes()));
+  }
+
+  private static @Nullable String repository(@Nullable String repository, @Nullable String pool) {
+    if (repository != null && pool == null) {
+      throw ApiException.usage(
+          "a backup is tested in a pool, which needs space for its disks", "add `pool` POOL");
+    }
+    return repository;
+  }
+
+  /// How `vm verify` names what a schedule tests.
+  public static String subject(VerificationSchedule schedule) {
+    return Verifications.Spec.subject(schedule.repository(), schedule.pool(), schedule.vm());
   }
 
   private static Duration timeout(@Nullable String text) {
@@ -129,17 +140,19 @@ public final class VerificationHandlers {
             request.pattern(),
             timeout(request.timeout()),
             request.libvirt(),
-            RestoreHandlers.devices(request.exclude()));
-    return of(Verifications.of(context.varve()).schedule(spec, every), context);
+            RestoreHandlers.devices(request.exclude()),
+            repository(request.repository(), request.pool()));
+    return of(
+        Verifications.of(context.varve()).schedule(spec, every, new BackupVerification(context)),
+        context);
   }
 
   private static VerificationSchedule unschedule(
       UnscheduleVerification request, OperationContext context) {
-    String subject = request.pool() == null ? request.vm() : request.pool() + "/" + request.vm();
+    String subject = Verifications.Spec.subject(request.repository(), request.pool(), request.vm());
     VerificationSchedule schedule =
         schedules(context).stream()
-            .filter(each ->
-                each.vm().equals(request.vm()) && Objects.equals(each.pool(), request.pool()))
+            .filter(each -> subject(each).equals(subject))
             .findFirst()
             .orElseThrow(() ->
                 new NotFoundException(
@@ -175,7 +188,8 @@ public final class VerificationHandlers {
         spec.pattern(),
         spec.timeout().toSeconds(),
         schedule.last(),
-        schedule.problem() == null ? null : visible(schedule.problem(), context.caller()));
+        schedule.problem() == null ? null : visible(schedule.problem(), context.caller()),
+        spec.repository());
   }
 
   /// The output of a guest's console is guest data.

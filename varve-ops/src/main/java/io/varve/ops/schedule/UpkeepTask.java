@@ -22,6 +22,7 @@ import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
+import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.scrub.BackgroundChecksums;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -224,6 +225,7 @@ final class UpkeepTask {
             Verifications.of(varve)
                 .runDue(
                     pool,
+                    new BackupVerification(context),
                     event -> {
                       report(event);
                       audit.scheduled(event);

@@ -12,6 +12,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.AttentionKind;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.VarveException;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.model.Cadence;
@@ -20,9 +21,12 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.recovery.VerificationHandlers;
+import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.schedule.UpkeepRecord;
 import java.io.IOException;
@@ -163,12 +167,32 @@ public final class LapsedPromises {
                 ? "replication to %s failed: %s".formatted(copy.to(), copy.problem())
                 : "the replica in %s is %s behind"
                     .formatted(copy.to(), Count.of(copy.behind(), "snapshot")),
-            Fixes.request(
-                "Try again; a failure prints its own fix: varve replica send %s %s"
-                    .formatted(copy.disk(), ShellWord.of(copy.to())),
-                CopyOperations.SEND,
-                Map.of("what", "disk:" + copy.disk(), "to", copy.to())),
+            retry(copy),
             copy.problem() != null || copy.following() || copy.followedElsewhere()));
+  }
+
+  private Fix retry(CopyView copy) {
+    String advice = "Try again; a failure prints its own fix: ";
+    if (!copy.to().startsWith(RepositoryAccess.PREFIX)) {
+      return Fixes.request(
+          advice + "varve replica send %s %s".formatted(copy.disk(), ShellWord.of(copy.to())),
+          CopyOperations.SEND,
+          Map.of("what", "disk:" + copy.disk(), "to", copy.to()));
+    }
+    // A backup must have all disks of a VM.
+    String repository = copy.to().substring(RepositoryAccess.PREFIX.length());
+    String what = "disk:" + copy.disk();
+    try {
+      for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
+        what = vm.disks().contains(copy.disk()) ? "vm:" + vm.name() : what;
+      }
+    } catch (VarveException e) {
+      context.warn("cannot find the VM of %s: %s".formatted(copy.disk(), e.reason()));
+    }
+    return Fixes.request(
+        advice + "varve backup create %s %s".formatted(what, repository),
+        BackupOperations.CREATE,
+        Map.of("what", what, "repository", repository));
   }
 
   private void objectLock(RepositoryLock lock) {
@@ -209,19 +233,24 @@ public final class LapsedPromises {
         failed.add(test.vm());
         bootTest(
             test.vm(),
-            test.pool(),
+            test.pool() + "/" + test.vm(),
             "@%s failed its boot test: %s".formatted(test.snapshot(), test.detail()));
       }
     }
     for (VerificationSchedule schedule : promises.bootSchedules()) {
       Instant last = schedule.last();
-      if (failed.contains(schedule.vm())
+      if ((failed.contains(schedule.vm()) && schedule.repository() == null)
           || last == null
           || hasPassedSince(promises, schedule, last)) {
         continue;
       }
       if (schedule.problem() != null) {
-        bootTest(schedule.vm(), schedule.pool(), "its boot test failed: " + schedule.problem());
+        boolean backup = schedule.repository() != null;
+        bootTest(
+            schedule.vm(),
+            VerificationHandlers.subject(schedule) + (backup ? " --pool " + schedule.pool() : ""),
+            (backup ? "the boot test of its backup failed: " : "its boot test failed: ")
+                + schedule.problem());
       } else if (isOlder(
           Cadence.parse(schedule.every()).next(last, ZoneId.systemDefault()), LONG_WORK_DELAY)) {
         add(
@@ -238,13 +267,14 @@ public final class LapsedPromises {
   private static boolean hasPassedSince(
       Promises promises, VerificationSchedule schedule, Instant last) {
     return schedule.problem() != null
+        && schedule.repository() == null
         && promises.bootTests().stream()
             .filter(test -> schedule.pool() == null || schedule.pool().equals(test.pool()))
             .anyMatch(test -> test.vm().equals(schedule.vm()) && test.time().isAfter(last));
   }
 
-  private void bootTest(String vm, @Nullable String pool, String message) {
-    String command = "varve vm verify " + (pool == null ? vm : pool + "/" + vm);
+  private void bootTest(String vm, String arguments, String message) {
+    String command = "varve vm verify " + arguments;
     add(
         AttentionKind.VM_PROBLEM,
         SubjectKind.VM,

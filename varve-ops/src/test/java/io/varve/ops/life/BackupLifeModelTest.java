@@ -16,11 +16,13 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.UnprotectVm;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreVm;
+import io.varve.api.system.SystemRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.ops.io.Folders;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.Seed;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -73,6 +75,19 @@ final class BackupLifeModelTest {
         throw new AssertionError(String.join("\n", log) + "\nreproduce with " + seed + ": " + e, e);
       }
       Folders.delete(folder);
+    }
+  }
+
+  @Test
+  void theFixForAFailedBackupBacksUpTheWholeVm() throws IOException {
+    try (Site opened = begin(root, Seed.forTest("fix"))) {
+      Path unmounted = Files.move(root.resolve("repository"), root.resolve("unmounted"));
+      assertThat(opened.upkeep(guest.host).exitCode()).isOne();
+      Files.move(unmounted, root.resolve("repository"));
+      assertThat(guest.host.call(ProtectionOperations.STATUS, new SystemRequest()).attention())
+          .filteredOn(item -> item.message().contains(PLACE))
+          .isNotEmpty()
+          .allMatch(item -> item.fix().toString().contains("varve backup create vm:web offsite"));
     }
   }
 

@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Restic;
 import io.varve.testkit.ToolRun;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -106,16 +108,29 @@ class BackupRestoreIT {
         && bed.virsh("domblkstat", vm, "vda").contains("wr_bytes 512");
   }
 
-  @Test
-  void aGuestBootsBeforeItsDiskIsCopied() throws Exception {
-    Path pack;
-    try (Stream<Path> files = Files.walk(repository.resolve("data"))) {
-      pack = files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
-    }
-    // Opening a FIFO blocks, so the copy stalls at the data of the first backup.
+  /// Replaces the first backup's data with a FIFO, whose opening blocks, until the result is
+  /// closed.
+  private static Closeable stallDownloads() throws IOException {
+    Path pack = largestPack();
     Path aside = Files.move(pack, bed.folder.resolve("pack"));
     ToolRun.of(List.of("mkfifo", pack.toString())).ok();
     Path fifo = Files.createLink(bed.folder.resolve("fifo"), pack);
+    return () -> {
+      Files.move(aside, pack, StandardCopyOption.ATOMIC_MOVE);
+      new RandomAccessFile(fifo.toFile(), "rw").close();
+      Files.delete(fifo);
+    };
+  }
+
+  private static Path largestPack() throws IOException {
+    try (Stream<Path> files = Files.walk(repository.resolve("data"))) {
+      return files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
+    }
+  }
+
+  @Test
+  void aGuestBootsBeforeItsDiskIsCopied() throws Exception {
+    Closeable stall = stallDownloads();
     CompletableFuture<Cli.Result> restore =
         CompletableFuture.supplyAsync(
             () ->
@@ -131,12 +146,9 @@ class BackupRestoreIT {
                     "--libvirt",
                     libvirt.uri()),
             task -> Thread.ofPlatform().daemon().start(task));
-    try {
+    try (stall) {
       await(() -> restore.isDone() || hasWritten("live"));
       assertThat(restore).isNotDone();
-    } finally {
-      Files.move(aside, pack, StandardCopyOption.ATOMIC_MOVE);
-      new RandomAccessFile(fifo.toFile(), "rw").close();
     }
     Cli.Result result = restore.get(2, TimeUnit.MINUTES);
     assertThat(result.code()).as(result.err()).isZero();
@@ -146,26 +158,66 @@ class BackupRestoreIT {
     assertThat(varve.ok("disk", "read", "new/live", "0", "3M").bytes()).isEqualTo(expected);
   }
 
-  @Test
-  void aBootTestLeavesNoDisk() {
-    assertThat(
-            varve
-                .ok(
-                    "vm",
-                    "verify",
-                    SOURCE,
-                    "--pool",
-                    "new",
-                    "--pattern",
-                    "Booting from Hard",
-                    "--libvirt",
-                    libvirt.uri())
-                .out())
-        .startsWith("web@bootable: booted");
-    assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
+  private static String[] verify(String... more) {
+    return Stream.concat(
+            Stream.of(
+                "vm",
+                "verify",
+                SOURCE,
+                "--pool",
+                "new",
+                "--pattern",
+                "Booting from Hard",
+                "--libvirt",
+                libvirt.uri()),
+            Stream.of(more))
+        .toArray(String[]::new);
   }
 
-  /// The steps of docs/backups.md.
+  @Test
+  void upkeepDeletesTheDisksOfAKilledBootTestButNotOfARunningOne() throws Exception {
+    List<String> command = new ArrayList<>(KillCliIT.program());
+    command.addAll(List.of(verify("--home", bed.folder.resolve("home").toString())));
+    try (Closeable _ = stallDownloads()) {
+      Process test = new ProcessBuilder(command).inheritIO().start();
+      try {
+        await(() -> !test.isAlive() || varve.ok("disk", "list").out().contains("web-verify-"));
+        varve.run("upkeep");
+        assertThat(test.isAlive()).isTrue();
+      } finally {
+        test.destroyForcibly().waitFor();
+      }
+    }
+    assertThat(varve.ok("disk", "list").out()).contains("web-verify-");
+    varve.run("upkeep");
+    assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
+    assertThat(varve.ok("vm", "restore", "--list").out()).doesNotContain("verify");
+  }
+
+  @Test
+  void aScheduledBootTestFailsUntilTheBackupBootsAgain() throws IOException {
+    varve.ok(verify("--every", "1d"));
+    Path pack = largestPack();
+    Path aside = Files.move(pack, bed.folder.resolve("pack"));
+    try {
+      assertThat(varve.run("upkeep").code()).isOne();
+    } finally {
+      Files.move(aside, pack);
+    }
+    assertThat(varve.run("status", "--json").out())
+        .contains(
+            "the boot test of its backup failed", "varve vm verify " + SOURCE + " --pool new");
+    assertThat(varve.ok(verify()).out()).startsWith("web@bootable: booted");
+    assertThat(varve.run("status", "--json").out()).doesNotContain("boot test of its backup");
+
+    varve.ok(verify("--every", "1w"));
+    assertThat(varve.run("upkeep").out()).contains(SOURCE, "@bootable boots");
+    assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
+    varve.ok("vm", "verify", SOURCE, "--every", "never");
+    assertThat(varve.ok("vm", "verify", "--list", "--json").json().path("schedules")).isEmpty();
+  }
+
+  /// `GuideIT` runs the guide's commands for this, on a disk that does not boot.
   @Test
   void resticAndVirshAreEnough() throws Exception {
     Path target = bed.folder.resolve("restored");

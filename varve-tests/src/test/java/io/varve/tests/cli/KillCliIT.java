@@ -25,7 +25,7 @@ class KillCliIT {
 
   /// The packaged program, which starts in half the time, and its classes where nothing is
   /// packaged.
-  private static List<String> program() {
+  static List<String> program() {
     Path launcher = Path.of(System.getProperty("varve.home", ""), "bin", "varve");
     return Files.exists(launcher)
         ? List.of("bash", launcher.toString())

@@ -38,7 +38,9 @@ public final class BootTestLabels {
 
   /// The id of the VM that a test would boot now; null for a replica.
   @Nullable UUID currentId(Verifications.Spec spec) throws IOException {
-    return spec.pool() == null || vms.pools(spec.vm()).contains(spec.pool())
+    return spec.pool() == null
+            || spec.repository() != null
+            || vms.pools(spec.vm()).contains(spec.pool())
         ? vms.id(spec.vm()).orElse(null)
         : null;
   }

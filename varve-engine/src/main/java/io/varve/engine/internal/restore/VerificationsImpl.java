@@ -45,8 +45,15 @@ public final class VerificationsImpl implements Verifications {
   private final Vms vms;
   private final HomeRecords schedules;
   private final BootTestLabels labels;
+  private final TemporaryRestores restored;
 
-  public VerificationsImpl(Context context, Resolver resolver, VmConnector connector, Vms vms) {
+  public VerificationsImpl(
+      Context context,
+      Resolver resolver,
+      VmConnector connector,
+      Vms vms,
+      TemporaryRestores restored) {
+    this.restored = restored;
     this.resolver = resolver;
     this.connector = connector;
     this.context = context;
@@ -95,9 +102,40 @@ public final class VerificationsImpl implements Verifications {
   }
 
   @Override
-  public Outcome verify(Spec spec, @Nullable String snapshot) {
+  public Outcome verify(Spec spec, @Nullable String snapshot, Backups backups) {
     Pattern pattern = pattern(spec);
-    return Problems.guard(() -> verify(spec, pattern, target(spec, snapshot)));
+    return Problems.guard(() -> {
+      if (spec.repository() == null) {
+        return verify(spec, pattern, target(spec, snapshot));
+      }
+      restored.deleteAbandoned(spec.pool(), (vm, e) -> context.warn(vm + " was not deleted", e));
+      Outcome outcome = verifyBackup(spec, snapshot, backups);
+      if (outcome.result().passed() && snapshot == null) {
+        clearProblem(spec.subject());
+      }
+      return outcome;
+    });
+  }
+
+  private Outcome verifyBackup(Spec spec, @Nullable String snapshot, Backups backups)
+      throws IOException {
+    Pattern pattern = pattern(spec);
+    return restored.with(
+        spec,
+        snapshot,
+        backups,
+        copy -> Problems.guard(() -> verify(copy, pattern, target(copy, null))));
+  }
+
+  /// A backup has no stored result that could supersede the failure of its schedule.
+  private void clearProblem(String subject) throws IOException {
+    for (Schedule each : schedules()) {
+      if (each.spec().subject().equals(subject) && each.problem() != null) {
+        store(
+            new Schedule(each.spec(), each.every(), each.last(), null),
+            labels.scheduledId(each.spec()));
+      }
+    }
   }
 
   private Outcome verify(Spec spec, @Nullable Pattern pattern, Target target) throws IOException {
@@ -148,10 +186,15 @@ public final class VerificationsImpl implements Verifications {
   }
 
   @Override
-  public Schedule schedule(Spec spec, Cadence every) {
+  public Schedule schedule(Spec spec, Cadence every, Backups backups) {
     pattern(spec);
     return Problems.guard(() -> {
-      target(spec, null);
+      if (spec.repository() == null) {
+        target(spec, null);
+      } else {
+        resolver.pool(Objects.requireNonNull(spec.pool()));
+        backups.select(spec, null);
+      }
       Schedule schedule = new Schedule(spec, every, null, null);
       store(schedule, labels.currentId(spec));
       return schedule;
@@ -170,6 +213,7 @@ public final class VerificationsImpl implements Verifications {
             .with("timeout", spec.timeout().toMillis())
             .with("libvirt", spec.libvirt())
             .withList("exclude", spec.exclude())
+            .with("repository", spec.repository())
             .with("every", schedule.every())
             .with("last", schedule.last() == null ? null : schedule.last().toEpochMilli())
             .with("problem", schedule.problem()));
@@ -183,7 +227,8 @@ public final class VerificationsImpl implements Verifications {
             args.textOrNull("pattern"),
             Duration.ofMillis(args.number("timeout")),
             args.textOrNull("libvirt"),
-            args.textOrNull("exclude") == null ? List.of() : args.list("exclude")),
+            args.textOrNull("exclude") == null ? List.of() : args.list("exclude"),
+            args.textOrNull("repository")),
         Cadence.parse(args.text("every")),
         args.textOrNull("last") == null ? null : Instant.ofEpochMilli(args.number("last")),
         args.textOrNull("problem"));
@@ -203,11 +248,23 @@ public final class VerificationsImpl implements Verifications {
   }
 
   @Override
-  public void runDue(@Nullable String pool, Consumer<UpkeepEvent> events) {
+  public void runDue(@Nullable String pool, Backups backups, Consumer<UpkeepEvent> events) {
     Instant now = Instant.ofEpochMilli(context.now());
     ZoneId zone = ZoneId.systemDefault();
     Problems.guard(() -> {
       labels.updateSchedules();
+      restored.deleteAbandoned(
+          pool,
+          (vm, e) ->
+              events.accept(
+                  new UpkeepEvent(
+                      UpkeepEvent.Kind.FAILED,
+                      "VM " + vm,
+                      List.of(),
+                      "the disks of this boot test were not deleted: " + e.reason(),
+                      e.cure(),
+                      0,
+                      List.of())));
       return true;
     });
     for (Schedule schedule : schedules()) {
@@ -215,7 +272,7 @@ public final class VerificationsImpl implements Verifications {
       Cadence every = schedule.every();
       if (last == null || !every.begin(last, zone).equals(every.begin(now, zone))) {
         Problems.guard(() -> {
-          run(schedule, pool, now, events);
+          run(schedule, pool, now, backups, events);
           return true;
         });
       }
@@ -223,19 +280,29 @@ public final class VerificationsImpl implements Verifications {
   }
 
   private void run(
-      Schedule schedule, @Nullable String pool, Instant now, Consumer<UpkeepEvent> events)
+      Schedule schedule,
+      @Nullable String pool,
+      Instant now,
+      Backups backups,
+      Consumer<UpkeepEvent> events)
       throws IOException {
     Spec spec = schedule.spec();
     boolean passed = false;
     String text;
-    String cure = "Repeat the test: varve vm verify " + spec.subject();
+    String cure =
+        "Repeat the test: varve vm verify "
+            + spec.subject()
+            + (spec.repository() == null ? "" : " --pool " + spec.pool());
     try {
       labels.requireSameVm(spec);
-      Target target = target(spec, null);
-      if (pool != null && !pool.equals(target.snapshot.site().row().name())) {
+      Target target = spec.repository() == null ? target(spec, null) : null;
+      if (pool != null
+          && !pool.equals(target == null ? spec.pool() : target.snapshot.site().row().name())) {
         return;
       }
-      Result result = verify(spec, pattern(spec), target).result();
+      Result result =
+          (target == null ? verifyBackup(spec, null, backups) : verify(spec, pattern(spec), target))
+              .result();
       passed = result.passed();
       text =
           "@%s %s: %s"

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.restore;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.engine.CancelledException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Disks;
+import io.varve.engine.Names;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.VarveException;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Verifications;
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Restores the disks of a backup under a random name, for a boot test.
+///
+/// The home records the disks before they exist, and the test holds a lock until it has deleted
+/// them. A record whose lock is free is that of a killed test.
+public final class TemporaryRestores {
+  private final Context context;
+  private final Resolver resolver;
+  private final Restores restores;
+  private final Disks disks;
+  private final HomeRecords records;
+
+  private record Copy(String pool, String name, List<String> disks) {
+    static Copy decode(Args args) {
+      return new Copy(args.text("pool"), args.text("name"), args.list("disks"));
+    }
+
+    Args encode() {
+      return new Args().with("pool", pool).with("name", name).withList("disks", disks);
+    }
+  }
+
+  public TemporaryRestores(Context context, Resolver resolver, Restores restores, Disks disks) {
+    this.context = context;
+    this.resolver = resolver;
+    this.restores = restores;
+    this.disks = disks;
+    this.records = new HomeRecords(context.config().home().resolve("verify-disks"));
+  }
+
+  /// @param test receives the spec of the restored VM
+  <T> T with(
+      Verifications.Spec spec,
+      @Nullable String snapshot,
+      Verifications.Backups backups,
+      Function<Verifications.Spec, T> test)
+      throws IOException {
+    String pool = Objects.requireNonNull(spec.pool());
+    String name = Names.withSuffix(spec.vm(), "-verify-%.8s".formatted(context.newId()));
+    Restores.Spec restore =
+        new Restores.Spec(
+            backups.select(spec, snapshot),
+            spec.vm(),
+            null,
+            pool,
+            name,
+            spec.libvirt(),
+            false,
+            Restores.Mode.DISKS_ONLY,
+            null,
+            spec.exclude(),
+            false);
+    Restores.Transport transport = backups.transport(restore);
+    // The preview refuses a name that is taken, so the record never names another disk.
+    List<Restores.Disk> planned = restores.preview(restore, transport).disks();
+    Copy copy = new Copy(pool, name, planned.stream().map(Restores.Disk::name).toList());
+    try (PoolLocks.Held _ = Objects.requireNonNull(tryLock(resolver.pool(pool), copy));
+        Closeable _ = () -> delete(copy)) {
+      records.put(name, copy.encode());
+      restores.restore(restore, transport, false);
+      return test.apply(
+          new Verifications.Spec(
+              pool, name, spec.pattern(), spec.timeout(), spec.libvirt(), spec.exclude(), null));
+    }
+  }
+
+  private PoolLocks.@Nullable Held tryLock(PoolSite site, Copy copy) throws IOException {
+    site.requirePresent();
+    UUID id = UUID.nameUUIDFromBytes(("verify backup " + copy.name).getBytes(UTF_8));
+    return context.locks().tryJob(site, id);
+  }
+
+  /// Deletes the disks of killed tests.
+  ///
+  /// @param pool only those in this pool; null for all
+  /// @param failures receives the name of each VM that stays, and why
+  void deleteAbandoned(@Nullable String pool, BiConsumer<String, VarveException> failures)
+      throws IOException {
+    for (Copy copy : records.all(context, Copy::decode)) {
+      try {
+        if (pool == null || pool.equals(copy.pool)) {
+          deleteIfAbandoned(copy);
+        }
+      } catch (CancelledException e) {
+        throw e;
+      } catch (IOException | VarveException e) {
+        failures.accept(copy.pool + "/" + copy.name, Problems.of(e));
+      }
+    }
+  }
+
+  private void deleteIfAbandoned(Copy copy) throws IOException {
+    PoolSite site;
+    try {
+      site = resolver.pool(copy.pool);
+    } catch (NotFoundException _) {
+      // The pool was removed from this home, with its disks.
+      records.delete(copy.name);
+      return;
+    }
+    try (PoolLocks.Held lock = tryLock(site, copy)) {
+      if (lock != null) {
+        delete(copy);
+      }
+    }
+  }
+
+  private void delete(Copy copy) throws IOException {
+    restores.pending().stream()
+        .filter(each -> each.pool().equals(copy.pool) && each.name().equals(copy.name))
+        .forEach(restores::abort);
+    UUID pool = resolver.pool(copy.pool).row().id();
+    for (String disk : copy.disks) {
+      if (context.read(tx -> tx.disk(pool, disk).isPresent())) {
+        disks.delete(DiskAddress.disk(copy.pool, disk), true, Duration.ZERO);
+      }
+    }
+    records.delete(copy.name);
+  }
+}
