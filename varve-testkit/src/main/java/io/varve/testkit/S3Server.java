@@ -10,12 +10,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// A real S3 server on the loopback interface: MinIO, or SeaweedFS with `-Dvarve.s3=seaweedfs`.
-/// With `-Dvarve.s3=minio-tls`, MinIO serves TLS with a certificate of its own.
+/// A real S3 server on the loopback interface. `-Dvarve.s3` selects `minio`, `seaweedfs` or
+/// `radosgw`. As `minio-tls` or `radosgw-tls`, it serves TLS with a certificate of its own.
 public final class S3Server implements AutoCloseable {
   public static final String KEY_ID = "varvetestkey";
   public static final String SECRET = "s3cr3t-of-the-test";
@@ -27,13 +28,29 @@ public final class S3Server implements AutoCloseable {
   private final String kind = System.getProperty("varve.s3", "minio");
   private final Path folder;
   private final int port;
-  private final Process process;
+  private final List<Process> processes = new ArrayList<>();
 
   public S3Server(Path folder) throws IOException {
     this.folder = folder;
     this.port = freePort();
     Files.createDirectories(folder.resolve("data"));
-    ProcessBuilder builder = new ProcessBuilder(isMinio() ? minio() : seaweed());
+    try {
+      createCertificate();
+      switch (kind) {
+        case "minio", "minio-tls" -> start(minio());
+        case "seaweedfs" -> start(seaweed());
+        case "radosgw", "radosgw-tls" -> startRadosGateway();
+        default -> throw new IllegalArgumentException("varve.s3 names no server: " + kind);
+      }
+      awaitReady();
+    } catch (IOException | RuntimeException | AssertionError e) {
+      close();
+      throw e;
+    }
+  }
+
+  private void start(List<String> command) throws IOException {
+    ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().clear();
     builder
         .environment()
@@ -49,18 +66,12 @@ public final class S3Server implements AutoCloseable {
                 "off",
                 "MINIO_BROWSER",
                 "off"));
-    this.process =
+    processes.add(
         builder
             .directory(folder.toFile())
             .redirectErrorStream(true)
-            .redirectOutput(folder.resolve("log").toFile())
-            .start();
-    try {
-      awaitReady();
-    } catch (IOException | RuntimeException | AssertionError e) {
-      close();
-      throw e;
-    }
+            .redirectOutput(ProcessBuilder.Redirect.appendTo(folder.resolve("log").toFile()))
+            .start());
   }
 
   public boolean isMinio() {
@@ -73,7 +84,7 @@ public final class S3Server implements AutoCloseable {
     }
   }
 
-  private List<String> minio() throws IOException {
+  private void createCertificate() throws IOException {
     Path certificates = Files.createDirectories(folder.resolve("certs"));
     if (certificate() != null) {
       String request =
@@ -81,11 +92,14 @@ public final class S3Server implements AutoCloseable {
               + " -out public.crt -addext subjectAltName=IP:127.0.0.1";
       ToolRun.of(List.of(request.split(" ")), certificates, "").ok();
     }
+  }
+
+  private List<String> minio() {
     return List.of(
         BackupTools.require("minio"),
         "server",
         "--address=127.0.0.1:" + port,
-        "--certs-dir=" + certificates,
+        "--certs-dir=" + folder.resolve("certs"),
         "data");
   }
 
@@ -109,11 +123,79 @@ public final class S3Server implements AutoCloseable {
     return command;
   }
 
+  /// A Ceph cluster of one monitor and one OSD, which keeps its objects in memory.
+  private void startRadosGateway() throws IOException {
+    BackupTools.require("radosgw");
+    UUID cluster = UUID.randomUUID();
+    UUID osd = UUID.randomUUID();
+    String monitor = "[v2:127.0.0.1:%d]".formatted(freePort());
+    String frontend =
+        certificate() == null
+            ? "endpoint=127.0.0.1:" + port
+            : "ssl_endpoint=127.0.0.1:%d ssl_certificate=%s ssl_private_key=%s"
+                .formatted(port, certificate(), folder.resolve("certs/private.key"));
+    Files.writeString(
+        folder.resolve("ceph.conf"),
+        """
+        [global]
+        fsid = %s
+        mon_host = %s
+        rgw_frontends = beast %s
+        run_dir = %s
+        mon_data = %<s/mon
+        osd_data = %<s/data
+        rgw_data = %<s
+        crash_dir = %<s
+        log_file = %<s/$name.log
+        mon_cluster_log_file = %<s/cluster.log
+        admin_socket =
+        auth_cluster_required = none
+        auth_service_required = none
+        auth_client_required = none
+        ms_mon_client_mode = crc
+        mon_data_avail_crit = 1
+        paxos_propose_interval = 0.05
+        osd_objectstore = memstore
+        osd_crush_chooseleaf_type = 0
+        osd_pool_default_size = 1
+        osd_pool_default_pg_num = 1
+        osd_pool_default_pg_autoscale_mode = off
+        [osd]
+        public_addr = 127.0.0.1
+        cluster_addr = 127.0.0.1
+        """
+            .formatted(cluster, monitor, frontend, folder));
+    run(
+        "monmaptool --create --fsid %s --enable-all-features --addv a %s map"
+            .formatted(cluster, monitor));
+    run("ceph-mon --id a --mkfs --monmap map");
+    start(ceph("ceph-mon --id a -f"));
+    run("ceph osd new " + osd);
+    run("ceph-osd --id 0 --mkfs --osd-uuid " + osd);
+    start(ceph("ceph-osd --id 0 -f"));
+    run(
+        "radosgw-admin user create --uid test --display-name test --access-key %s --secret %s"
+            .formatted(KEY_ID, SECRET));
+    start(ceph("radosgw -f"));
+  }
+
+  private List<String> ceph(String line) {
+    List<String> command = new ArrayList<>(List.of(line.split(" ")));
+    command.set(0, BackupTools.require(command.getFirst()));
+    command.add("--conf=" + folder.resolve("ceph.conf"));
+    return command;
+  }
+
+  private void run(String line) throws IOException {
+    ToolRun.of(ceph(line), folder, "").ok();
+  }
+
   private void awaitReady() throws IOException {
     long end = System.nanoTime() + START.toNanos();
     try {
       while (request("PUT", "/ready").exit() != 0) {
-        if (process.waitFor(100, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
+        if (processes.getLast().waitFor(100, TimeUnit.MILLISECONDS)
+            || System.nanoTime() - end > 0) {
           throw new AssertionError(
               kind + " did not start: " + Files.readString(folder.resolve("log")));
         }
@@ -173,6 +255,6 @@ public final class S3Server implements AutoCloseable {
 
   @Override
   public void close() {
-    process.destroyForcibly().onExit().join();
+    processes.reversed().forEach(process -> process.destroyForcibly().onExit().join());
   }
 }

@@ -10,9 +10,13 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CreatedBackup;
 import io.varve.api.backup.NameRepository;
 import io.varve.api.backup.StoredBackup;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.SetHook;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.metrics.ReadMetrics;
+import io.varve.testkit.FaultyProxy;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
 import io.varve.testkit.Suite;
@@ -97,6 +101,12 @@ class S3BackupIT {
     String content = bed.content("shop");
     assertThat(bed.check(false).problems()).isEmpty();
 
+    try (BackupBed other = new BackupBed(folder.resolve("new"))) {
+      assertThatThrownBy(() -> other.add(server, location, null, null))
+          .hasMessageContaining("is under Object Lock until");
+      other.add(server, location, "none", null);
+    }
+
     restic.run("prune", "--max-unused", "0").ok();
     assertThat(bed.check(false).problems())
         .singleElement()
@@ -127,7 +137,14 @@ class S3BackupIT {
     server.request("PUT", pack, "--data", "garbage").ok();
     assertThatThrownBy(this::lock).hasMessageContaining("was overwritten");
     server.request("DELETE", pack).ok();
+    bed.ops.call(
+        HookOperations.SET,
+        new SetHook("mail", HookEvent.FAILURE, null, "cat >>failures", null, null, false));
     assertThat(bed.upkeep().exitCode()).isOne();
+    assertThat(bed.folder.resolve("home/failures"))
+        .content()
+        .contains("Object Lock was not extended")
+        .doesNotContain(S3Server.SECRET);
     assertThat(bed.status().attention())
         .anyMatch(item -> item.urgent() && item.message().contains("is missing"));
     for (String key : keys) {
@@ -235,7 +252,7 @@ class S3BackupIT {
     }
   }
 
-  /// To the repository, a client whose requests all fail from some point on is a killed one.
+  /// `BackupKillIT` kills the process instead.
   @Test
   void aBackupThatStopsAtAnyWriteLeavesAValidRepositoryAndIsResumed() throws IOException {
     assumeTrue(server.certificate() == null, "the proxy has no TLS");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.backup;
+package io.varve.testkit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -8,31 +8,32 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.util.function.UnaryOperator;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// An HTTP proxy in front of an S3 server on the loopback interface, which answers some requests
 /// with an error instead.
-final class FaultyProxy implements AutoCloseable {
+public final class FaultyProxy implements AutoCloseable {
   private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
 
   private final ServerSocket socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
   private final int target;
 
   /// From a request line to an [#error], or to null to pass the request on.
-  volatile UnaryOperator<String> fault = _ -> null;
+  public volatile Function<String, @Nullable String> fault = _ -> null;
 
-  FaultyProxy(int target) throws IOException {
+  public FaultyProxy(int target) throws IOException {
     this.target = target;
     Thread.ofPlatform().daemon().start(this::accept);
   }
 
-  String location(String bucket) {
+  public String location(String bucket) {
     return "s3:http://127.0.0.1:" + socket.getLocalPort() + "/" + bucket;
   }
 
-  static String error(int status, String code, String message) {
+  public static String error(int status, String code, String message) {
     String body = "<Error><Code>%s</Code><Message>%s</Message></Error>".formatted(code, message);
     return "HTTP/1.1 %d Error\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
         .formatted(status, body.length(), body);
