@@ -142,7 +142,9 @@ public record BackupList(List<Backup> backups, List<String> damage) {
           named.isEmpty() ? ProblemCode.VM_NOT_FOUND : ProblemCode.SNAPSHOT_NOT_FOUND,
           "the repository has no backup of '%s%s'"
               .formatted(name, selector == null ? "" : "@" + selector),
-          "List its backups: varve backup list REPO");
+          backups.isEmpty()
+              ? "It has no backups at all. Check its location: varve repo list"
+              : "List its backups: varve backup list REPO");
     }
     Map<UUID, Backup> newest = new LinkedHashMap<>();
     for (Backup each : found) {

@@ -58,9 +58,9 @@ final class BackupGroup {
       description = {
         "Backs up a VM, a disk or a pool.",
         "A backup is one atomic snapshot of a VM, with its definition, UEFI variables and TPM"
-            + " state. Varve takes the snapshot unless nothing has changed, and reads only the"
-            + " blocks that have changed since the previous backup. No backup depends on another"
-            + " one. If the command is interrupted, repeat it.",
+            + " state. Varve takes a snapshot unless the VM is off and unchanged, and reads only"
+            + " the blocks that have changed since the previous backup. No backup depends on"
+            + " another one. If the command is interrupted, repeat it.",
         "",
         "The retention is stored in the backup, and applies until --keep changes it. The first"
             + " backup of a VM takes that of its schedule, or keeps all.",

@@ -79,6 +79,14 @@ public final class BackupHandlers {
                 .formatted(transfer.disk(), transfer.snapshot()));
       }
     }
+    for (CreatedBackup each : backups) {
+      StoredBackup backup = each.backup();
+      if (each.created() && backup.keep() != null && !backup.snapshot().startsWith("copy-")) {
+        warnings.add(
+            "the retention also applies to %s@%s, so a later backup may replace it"
+                .formatted(backup.name(), backup.snapshot()));
+      }
+    }
     warnings.addAll(transfers.warnings());
     return new CreatedBackups(backups, transfers.failed(), warnings);
   }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.Role;
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CreateBackups;
 import io.varve.api.backup.CreatedBackup;
 import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.NameRepository;
@@ -21,6 +22,9 @@ import io.varve.api.disk.ImportDisk;
 import io.varve.api.files.FileEntry;
 import io.varve.api.files.FileOperations;
 import io.varve.api.files.ListFiles;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.SetHook;
 import io.varve.api.recovery.ListRestorableVms;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.ZeroedRange;
@@ -148,6 +152,14 @@ class DirectoryBackupTest {
   }
 
   @Test
+  void theBackupOfANamedSnapshotWarnsOfItsRetention() {
+    bed.add(directory);
+    CreateBackups request = new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null);
+    assertThat(bed.ops.call(BackupOperations.CREATE, request).warnings())
+        .anyMatch(warning -> warning.contains("also applies to shop@monday"));
+  }
+
+  @Test
   void aDamagedPackIsNamedAndNeverReadAsZeros() throws IOException {
     bed.add(directory);
     bed.backUp("shop");
@@ -232,8 +244,14 @@ class DirectoryBackupTest {
     assertThat(refusal(() -> bed.ops.call(BackupOperations.REMOVE_REPOSITORY, name)))
         .isEqualTo("conflict");
 
+    bed.ops.call(
+        HookOperations.SET,
+        new SetHook("mail", HookEvent.FAILURE, "shop", "cat >>failures", null, null, false));
     Files.move(directory, folder.resolve("unmounted"));
     assertThat(bed.upkeep().exitCode()).isOne();
+    assertThat(bed.folder.resolve("home/failures"))
+        .content()
+        .contains("main/shop", BackupBed.PLACE, "is missing");
     assertThat(bed.status().attention())
         .anyMatch(item -> item.urgent() && item.message().contains("is missing"));
     assertThat(directory).doesNotExist();
