@@ -170,6 +170,7 @@ export const SCREENS: [name: string, path: string, text: string | RegExp][] = [
   ["files", "/disks/main/debian/files", "lost+found"],
   ["serving", "/disks/main/debian/serving", "IOPS limit"],
   ["protection", "/protection", /with checksums/],
+  ["backups", "/backups", "No repositories"],
   ["cluster", "/cluster", "This host is in no cluster"],
   ["hooks", "/settings/hooks", "No hooks"],
   ["activity", "/activity", /^succeeded$/],

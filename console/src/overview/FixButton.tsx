@@ -5,6 +5,7 @@ import { Link } from "wouter";
 import { JobButton } from "../activity/JobButton";
 import { result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
+import { BackUpDialog } from "../backup/repositoryDialogs";
 import { command } from "../format/command";
 import { ScrubDialog } from "../protection/Checksums";
 import { ExamineDialog } from "../settings/poolDialogs";
@@ -27,7 +28,7 @@ async function runJobs(pool: string) {
 
 /** Runs the fix of an attention item, or leads to the page where a person decides. */
 export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: string }) {
-  const { pool = "", job = "", what = "", to = "", damaged } = fix.arguments;
+  const { pool = "", job = "", what = "", to = "", repository = "", damaged } = fix.arguments;
   switch (fix.operationId) {
     case "examinePool":
       return (
@@ -44,6 +45,12 @@ export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: st
     case "sendDisks":
       return (
         <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Replicate</ActionButton>
+      );
+    case "createBackups":
+      return (
+        <ActionButton needs="admin" dialog={<BackUpDialog repository={repository} what={what} />}>
+          Back up
+        </ActionButton>
       );
     case "keepUp":
       return (

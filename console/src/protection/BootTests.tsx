@@ -14,11 +14,17 @@ export function BootTestTag({ passed }: { passed: boolean }) {
   return <Tag tone={passed ? "good" : "bad"}>{passed ? "booted" : "did not boot"}</Tag>;
 }
 
+function subjectOf({ vm, pool, repository }: Schemas["VerificationSchedule"]) {
+  if (repository) return `repo::${repository}/${vm}`;
+  return pool ? `${pool}/${vm}` : vm;
+}
+
 function ScheduleRow({ schedule }: { schedule: Schemas["VerificationSchedule"] }) {
-  const { vm, pool, every, problem } = schedule;
-  const subject = pool ? `${pool}/${vm}` : vm;
+  const { vm, pool, repository, every, problem } = schedule;
+  const subject = subjectOf(schedule);
   async function stop() {
-    const params = { path: { vm }, query: { pool: pool ?? undefined } };
+    const query = repository ? { repository } : { pool: pool ?? undefined };
+    const params = { path: { vm }, query };
     const { warnings } = await result(api.DELETE("/vms/{vm}/verification-schedule", { params }));
     return { text: `Ended the boot tests of ${subject}.`, warnings };
   }
@@ -68,7 +74,7 @@ export function BootTests({ vm }: { vm?: string }) {
           ) : (
             <ul className="rows">
               {schedules.map((each) => (
-                <ScheduleRow key={`${each.pool}/${each.vm}`} schedule={each} />
+                <ScheduleRow key={subjectOf(each)} schedule={each} />
               ))}
               {latest(verifications).map(([name, test]) => (
                 <li key={name}>

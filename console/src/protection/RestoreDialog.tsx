@@ -29,7 +29,7 @@ export function restoreRemarks({ disks, changes, warnings = [] }: Restored): str
   ];
 }
 
-function showPlan(vm: Restored) {
+export function showPlan(vm: Restored) {
   return (
     <>
       <Note tone="info" title={`${vm.name} continues from ${vm.snapshot}, ${timestamp(vm.taken)}`}>

@@ -4,6 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, Redirect, Route, Switch } from "wouter";
 import { ActivityPage } from "../activity/ActivityPage";
 import { sessionQuery } from "../api/queries";
+import { BackupsPage } from "../backup/BackupsPage";
 import { ClusterPage } from "../cluster/ClusterPage";
 import { OverviewPage } from "../overview/OverviewPage";
 import { ProtectionPage } from "../protection/ProtectionPage";
@@ -40,6 +41,9 @@ export function App() {
           )}
         </Route>
         <Route path="/protection" component={ProtectionPage} />
+        <Route path="/backups/:repository?">
+          {({ repository }) => <BackupsPage repository={repository} />}
+        </Route>
         <Route path="/cluster" component={ClusterPage} />
         <Route path="/activity" component={ActivityPage} />
         <Route path="/settings/:tab?">{({ tab }) => <SettingsPage tab={tab} />}</Route>

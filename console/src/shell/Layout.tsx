@@ -23,6 +23,7 @@ import { logOut } from "./session";
 const SECTIONS: [href: string, text: string][] = [
   ["/", "Overview"],
   ["/protection", "Protection"],
+  ["/backups", "Backups"],
   ["/cluster", "Cluster"],
   ["/activity", "Activity"],
   ["/settings", "Settings"],
