@@ -33,6 +33,7 @@ class BackupRestoreIT {
   /// A boot sector that copies the disk's second sector to its third, and halts.
   private static final String BOOT = "31c08ec0bb0080b80102b90200b600cd13b80103b90300cd13f4ebfd";
 
+  private static final String BOOTING = "Booting from Hard";
   private static final String SOURCE = "repo::offsite/web";
 
   private static LibvirtDaemon libvirt;
@@ -158,7 +159,7 @@ class BackupRestoreIT {
     assertThat(varve.ok("disk", "read", "new/live", "0", "3M").bytes()).isEqualTo(expected);
   }
 
-  private static String[] verify(String... more) {
+  private static String[] verify(String pattern, String... more) {
     return Stream.concat(
             Stream.of(
                 "vm",
@@ -167,36 +168,42 @@ class BackupRestoreIT {
                 "--pool",
                 "new",
                 "--pattern",
-                "Booting from Hard",
+                pattern,
                 "--libvirt",
                 libvirt.uri()),
             Stream.of(more))
         .toArray(String[]::new);
   }
 
-  @Test
-  void upkeepDeletesTheDisksOfAKilledBootTestButNotOfARunningOne() throws Exception {
+  /// Kills a boot test that cannot pass, once the output of `listing` names its VM.
+  private static void killBootTest(String... listing) throws Exception {
     List<String> command = new ArrayList<>(KillCliIT.program());
-    command.addAll(List.of(verify("--home", bed.folder.resolve("home").toString())));
-    try (Closeable _ = stallDownloads()) {
-      Process test = new ProcessBuilder(command).inheritIO().start();
-      try {
-        await(() -> !test.isAlive() || varve.ok("disk", "list").out().contains("web-verify-"));
-        varve.run("upkeep");
-        assertThat(test.isAlive()).isTrue();
-      } finally {
-        test.destroyForcibly().waitFor();
-      }
+    command.addAll(List.of(verify("never printed", "--home", bed.folder + "/home")));
+    Process test = new ProcessBuilder(command).inheritIO().start();
+    try {
+      await(() -> !test.isAlive() || varve.ok(listing).out().contains("web-verify-"));
+      varve.run("upkeep");
+      assertThat(test.isAlive()).isTrue();
+    } finally {
+      test.destroyForcibly().waitFor();
     }
-    assertThat(varve.ok("disk", "list").out()).contains("web-verify-");
+    assertThat(varve.ok(listing).out()).contains("web-verify-");
     varve.run("upkeep");
     assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
     assertThat(varve.ok("vm", "restore", "--list").out()).doesNotContain("verify");
   }
 
   @Test
+  void upkeepDeletesTheDisksOfAKilledBootTestButNotOfARunningOne() throws Exception {
+    try (Closeable _ = stallDownloads()) {
+      killBootTest("vm", "restore", "--list");
+    }
+    killBootTest("disk", "list");
+  }
+
+  @Test
   void aScheduledBootTestFailsUntilTheBackupBootsAgain() throws IOException {
-    varve.ok(verify("--every", "1d"));
+    varve.ok(verify(BOOTING, "--every", "1d"));
     Path pack = largestPack();
     Path aside = Files.move(pack, bed.folder.resolve("pack"));
     try {
@@ -207,10 +214,10 @@ class BackupRestoreIT {
     assertThat(varve.run("status", "--json").out())
         .contains(
             "the boot test of its backup failed", "varve vm verify " + SOURCE + " --pool new");
-    assertThat(varve.ok(verify()).out()).startsWith("web@bootable: booted");
+    assertThat(varve.ok(verify(BOOTING)).out()).startsWith("web@bootable: booted");
     assertThat(varve.run("status", "--json").out()).doesNotContain("boot test of its backup");
 
-    varve.ok(verify("--every", "1w"));
+    varve.ok(verify(BOOTING, "--every", "1w"));
     assertThat(varve.run("upkeep").out()).contains(SOURCE, "@bootable boots");
     assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
     varve.ok("vm", "verify", SOURCE, "--every", "never");
