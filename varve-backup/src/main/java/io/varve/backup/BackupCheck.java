@@ -27,13 +27,15 @@ public final class BackupCheck {
   /// @param backups the number that was checked
   /// @param readBytes of chunks, as they are stored
   /// @param problems one sentence each; empty if all is well
-  public record Result(int backups, long readBytes, List<String> problems) {}
+  /// @param damagedPacks those in which a blob was found damaged
+  public record Result(int backups, long readBytes, List<String> problems, Set<Id> damagedPacks) {}
 
   private final ResticRepository repository;
   private final Repository.Environment environment;
   private final boolean readData;
   private final List<String> problems = new ArrayList<>();
   private final Set<Id> lostPacks = new LinkedHashSet<>();
+  private final Set<Id> damagedPacks = new LinkedHashSet<>();
   private final BlobIndex index;
   private final BlobReader blobs;
   private final BlobIndex seen = new BlobIndex();
@@ -44,11 +46,15 @@ public final class BackupCheck {
   private long readBytes;
 
   /// List the backups first: a backup's index is written before its snapshot.
-  BackupCheck(ResticRepository repository, Repository.Environment environment, boolean readData) {
+  BackupCheck(
+      ResticRepository repository,
+      Repository.Environment environment,
+      boolean readData,
+      Set<Id> overwritten) {
     this.repository = repository;
     this.environment = environment;
     this.readData = readData;
-    this.index = repository.readIndexOfExistingPacks(lostPacks::add, problems::add);
+    this.index = repository.readIndexOfExistingPacks(overwritten, lostPacks::add, problems::add);
     this.blobs = new BlobReader(repository, index, _ -> {});
   }
 
@@ -60,11 +66,14 @@ public final class BackupCheck {
         problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), e.reason()));
       }
     }
-    return new Result(backups.size(), readBytes, problems);
+    damaged
+        .keySet()
+        .forEach(id -> index.find(id, false).forEach(blob -> damagedPacks.add(blob.pack())));
+    return new Result(backups.size(), readBytes, problems, damagedPacks);
   }
 
   private void check(Backup backup) {
-    Tree tree = blobs.readTree(Id.parse(backup.tree()));
+    Tree tree = readTree(Id.parse(backup.tree()));
     for (Manifest.Disk disk : backup.manifest().disks()) {
       repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
     }
@@ -91,12 +100,21 @@ public final class BackupCheck {
     environment.progress().progress("check", readBytes, 0);
   }
 
+  private Tree readTree(Id id) {
+    try {
+      return blobs.readTree(id);
+    } catch (DamagedException e) {
+      index.find(id, true).forEach(blob -> damagedPacks.add(blob.pack()));
+      throw e;
+    }
+  }
+
   private String missing() {
     return lostPacks.isEmpty()
         ? "an index file is missing"
         : "pack "
             + lostPacks.iterator().next()
-            + " is missing or truncated"
+            + " is missing, truncated or overwritten"
             + (lostPacks.size() == 1 ? "" : ", and " + (lostPacks.size() - 1) + " more");
   }
 

@@ -73,7 +73,7 @@ final class BackupWriter {
     }
   }
 
-  Manifest manifest(long sequence, @Nullable Keep keep) {
+  Manifest manifest(long sequence, long generation, @Nullable Keep keep) {
     List<Manifest.Disk> disks = new ArrayList<>();
     for (BackupTarget.Disk disk : source.disks()) {
       Earlier base = bases.get(disk.name());
@@ -83,7 +83,7 @@ final class BackupWriter {
               disk.name(),
               Manifest.fileOf(disk.name(), source.state()),
               disk.id(),
-              disk.generation(),
+              generation,
               base == null ? ChunkList.chunkSizeFor(own.size()) : base.disk.chunkSize(),
               Manifest.portable(
                   own.id(),
@@ -114,9 +114,12 @@ final class BackupWriter {
   }
 
   /// Stores and indexes everything that the backup's tree refers to, and returns the tree's id.
-  Id upload(Manifest manifest, SharedLock lock) throws IOException {
+  ///
+  /// @param damaged the packs whose chunks are uploaded again
+  Id upload(Manifest manifest, SharedLock lock, Set<Id> damaged) throws IOException {
     Set<Id> lost = new HashSet<>();
-    BlobIndex index = repository.readIndexOfExistingPacks(lost::add, environment.warnings());
+    BlobIndex index =
+        repository.readIndexOfExistingPacks(damaged, lost::add, environment.warnings());
     if (!lost.isEmpty()) {
       environment
           .warnings()
@@ -126,7 +129,7 @@ final class BackupWriter {
     }
     try (BlobWriter writer = new BlobWriter(repository, index, lock, () -> report(done, total))) {
       try {
-        return writer.finish(tree(manifest, index, writer).encode(manifest.taken()));
+        return writer.finish(tree(manifest, index, writer), manifest.taken());
       } catch (IOException | RuntimeException e) {
         try {
           // The retry then skips the packs that have arrived.

@@ -9,6 +9,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -24,8 +25,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -90,12 +93,44 @@ final class ObjectRetention {
     return entries;
   }
 
-  private List<S3Store.Version> currentObjects() {
-    return PREFIXES.stream()
-        .flatMap(prefix -> bucket.versions(prefix).stream())
+  /// The current version of an object.
+  ///
+  /// @param replaced it has an earlier version
+  private record Current(String key, String id, boolean replaced) {}
+
+  private List<Current> currentObjects(List<String> prefixes) {
+    List<S3Store.Version> versions =
+        prefixes.stream().flatMap(prefix -> bucket.versions(prefix).stream()).toList();
+    Set<String> replaced =
+        versions.stream()
+            .filter(each -> !each.latest() && !each.deleted())
+            .map(S3Store.Version::key)
+            .collect(Collectors.toSet());
+    return versions.stream()
         .filter(each -> each.latest() && !each.deleted())
         .filter(each -> each.key().equals("config") || Id.ofKey(each.key()) != null)
+        .map(each -> new Current(each.key(), each.id(), replaced.contains(each.key())))
         .toList();
+  }
+
+  /// The packs whose current version has replaced the real one.
+  Set<Id> overwrittenPacks() {
+    Map<String, Entry> known;
+    try {
+      known = readLedger();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return currentObjects(List.of("data/")).stream()
+        .filter(object -> isOverwritten(object, known.get(object.key())))
+        .map(object -> Objects.requireNonNull(Id.ofKey(object.key())))
+        .collect(Collectors.toSet());
+  }
+
+  /// A version that is in the ledger has been verified.
+  private boolean isOverwritten(Current object, @Nullable Entry entry) {
+    return (entry == null ? object.replaced() : !entry.version.equals(object.id()))
+        && !isIntact(object);
   }
 
   /// The keys of the objects that the server does not lock now. Changes nothing.
@@ -103,7 +138,7 @@ final class ObjectRetention {
     Instant now = environment.clock().instant();
     List<String> keys = new ArrayList<>();
     try (Tasks<List<String>> tasks = tasks(keys::addAll)) {
-      for (S3Store.Version object : currentObjects()) {
+      for (Current object : currentObjects(PREFIXES)) {
         tasks.submit(() -> {
           Instant until = bucket.retention(object.key(), object.id());
           return until != null && until.isAfter(now) ? List.of() : List.of(object.key());
@@ -135,12 +170,12 @@ final class ObjectRetention {
     Instant due = environment.clock().instant().plus(period);
     Instant next = nextDate();
     try (Tasks<Entry> tasks = tasks(entry -> current.put(entry.key, entry))) {
-      for (S3Store.Version object : currentObjects()) {
+      for (Current object : currentObjects(PREFIXES)) {
         Entry entry = known.get(object.key());
         boolean same = entry != null && entry.version.equals(object.id());
         if (entry != null && same && !entry.until.isBefore(due)) {
           current.put(entry.key, entry);
-        } else if (entry != null && !same && !isIntact(object)) {
+        } else if (isOverwritten(object, entry)) {
           problems.add(object.key() + " was overwritten");
         } else {
           tasks.submit(() -> extend(object, due, next));
@@ -178,14 +213,14 @@ final class ObjectRetention {
   }
 
   /// A retried upload also leaves a second version. Opening the repository has verified `config`.
-  private boolean isIntact(S3Store.Version object) {
+  private boolean isIntact(Current object) {
     Id name = Id.ofKey(object.key());
     byte[] content = bucket.get(object.key(), object.id(), 0, ObjectStore.LARGEST_OBJECT);
     return content != null && (name == null || name.equals(Id.of(content)));
   }
 
   /// Another host may have set a later date, which cannot be shortened.
-  private Entry extend(S3Store.Version object, Instant due, Instant next) {
+  private Entry extend(Current object, Instant due, Instant next) {
     Instant until = bucket.retention(object.key(), object.id());
     if (until == null || until.isBefore(due)) {
       bucket.retain(object.key(), object.id(), next);

@@ -3,6 +3,7 @@ package io.varve.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
@@ -19,8 +20,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -31,6 +35,10 @@ import tools.jackson.databind.node.ObjectNode;
 /// the master key and the credentials. Reading them loads neither the AWS SDK nor a cipher.
 /// Thread-safe.
 public final class Repositories {
+  private static final String CHECK = "check";
+  private static final String DATA_CHECK = "data-check";
+  private static final String DAMAGED_PACKS = "damaged-packs";
+
   private final RecordFolder folder;
   private final Path caches;
 
@@ -111,8 +119,46 @@ public final class Repositories {
 
   /// Why the last extension of the locks failed; null if it succeeded.
   public @Nullable String lockProblem(Entry entry) throws IOException {
-    Path file = cache(entry).resolve("problem");
-    return Files.exists(file) ? new String(Files.readAllBytes(file), UTF_8) : null;
+    return read(entry, "problem");
+  }
+
+  private @Nullable String read(Entry entry, String name) throws IOException {
+    try {
+      return new String(Files.readAllBytes(cache(entry).resolve(name)), UTF_8);
+    } catch (NoSuchFileException _) {
+      return null;
+    }
+  }
+
+  /// The first problem of a check, until an equally thorough one has passed; null if there is none.
+  public @Nullable String checkProblem(Entry entry) throws IOException {
+    String data = read(entry, DATA_CHECK);
+    return data != null ? data : read(entry, CHECK);
+  }
+
+  /// The packs in which a check has found damage. The caller may change the set.
+  Set<Id> damagedPacks(Entry entry) throws IOException {
+    return Objects.requireNonNullElse(read(entry, DAMAGED_PACKS), "")
+        .lines()
+        .map(Id::ofKey)
+        .filter(Objects::nonNull)
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+
+  void recordCheck(Entry entry, boolean readData, BackupCheck.Result result) throws IOException {
+    RecordFolder cache = new RecordFolder(cache(entry), "");
+    Set<Id> packs = damagedPacks(entry);
+    if (packs.addAll(result.damagedPacks())) {
+      cache.write(DAMAGED_PACKS, packs.stream().map(id -> id + "\n").collect(Collectors.joining()));
+    }
+    if (!result.problems().isEmpty()) {
+      cache.write(readData ? DATA_CHECK : CHECK, result.problems().getFirst());
+      return;
+    }
+    cache.delete(CHECK);
+    if (readData) {
+      cache.delete(DATA_CHECK);
+    }
   }
 
   /// @param problem null after a success

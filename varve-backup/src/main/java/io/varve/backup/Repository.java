@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -207,22 +208,27 @@ public final class Repository implements AutoCloseable {
     list.damage().forEach(environment.warnings);
     List<Backup> history = new ArrayList<>(list.of(source.id()));
     Backup previous = history.isEmpty() ? null : history.getLast();
+    Succession succession = Succession.of(source, previous, entry.name());
+    long generation = succession.generation();
     Keep keep = rule.choose(previous);
     BackupWriter writer = new BackupWriter(files, environment, source, history);
     long sequence = previous == null ? 0 : previous.manifest().sequence();
-    Manifest manifest = writer.manifest(sequence, keep);
+    Manifest manifest = writer.manifest(sequence, generation, keep);
     boolean same = previous != null && previous.manifest().equals(manifest);
     Backup backup;
     List<Backup> expired = new ArrayList<>();
-    if (previous != null && same && !repair) {
-      return new Written(previous, new BackupTarget.Stored(false, Map.of(), List.of()), expired);
+    if (previous != null && same && !repair && home.checkProblem(entry) == null) {
+      return new Written(
+          previous, new BackupTarget.Stored(false, Map.of(), List.of(), generation), expired);
     }
     try (SharedLock lock = lock()) {
       if (retention != null) {
         Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
       }
       manifest = manifest.withSequence(same ? sequence : sequence + 1);
-      Id tree = writer.upload(manifest, lock);
+      Set<Id> damaged = home.damagedPacks(entry);
+      damaged.addAll(overwrittenPacks());
+      Id tree = writer.upload(manifest, lock, damaged);
       lock.confirm();
       if (previous != null && previous.tree().equals(tree.toString())) {
         backup = previous;
@@ -244,10 +250,16 @@ public final class Repository implements AutoCloseable {
         expired.forEach(each -> files.delete(ResticRepository.SNAPSHOTS, Id.parse(each.id())));
       }
     }
-    List<String> notes =
-        expired.stream().map(each -> "deleted the expired backup " + each.label()).toList();
+    List<String> notes = new ArrayList<>(succession.notes());
+    expired.forEach(each -> notes.add("deleted the expired backup " + each.label()));
     return new Written(
-        backup, new BackupTarget.Stored(!backup.equals(previous), writer.bytes(), notes), expired);
+        backup,
+        new BackupTarget.Stored(!backup.equals(previous), writer.bytes(), notes, generation),
+        expired);
+  }
+
+  private Set<Id> overwrittenPacks() {
+    return retention == null ? Set.of() : retention.overwrittenPacks();
   }
 
   private static List<UUID> snapshots(Backup backup) {
@@ -275,11 +287,16 @@ public final class Repository implements AutoCloseable {
   }
 
   /// Checks that backups are complete, and that all objects are locked if they should be. It does
-  /// not use the cache.
+  /// not use the cache. The home records damage, for the status and for the next backup.
   ///
+  /// @param selected null for all backups
   /// @param readData also download and verify every chunk
-  public BackupCheck.Result check(Predicate<Backup> selected, boolean readData) {
-    BackupCheck.Result result = checkBackups(selected, readData);
+  public BackupCheck.Result check(@Nullable Predicate<Backup> selected, boolean readData)
+      throws IOException {
+    BackupCheck.Result result = checkBackups(selected == null ? _ -> true : selected, readData);
+    if (entry.settings().asOf() == null && (selected == null || !result.problems().isEmpty())) {
+      home.recordCheck(entry, readData, result);
+    }
     List<String> problems = new ArrayList<>(result.problems());
     if (files.list("keys").isEmpty()) {
       problems.add("all key files are gone, so no password opens the repository");
@@ -290,7 +307,8 @@ public final class Repository implements AutoCloseable {
           "Object Lock does not protect %s, such as %s; run: varve repo lock %s"
               .formatted(Count.of(unlocked.size(), "object"), unlocked.getFirst(), entry.name()));
     }
-    return new BackupCheck.Result(result.backups(), result.readBytes(), problems);
+    return new BackupCheck.Result(
+        result.backups(), result.readBytes(), problems, result.damagedPacks());
   }
 
   private BackupCheck.Result checkBackups(Predicate<Backup> selected, boolean readData) {
@@ -299,12 +317,13 @@ public final class Repository implements AutoCloseable {
       BackupList list =
           BackupList.read(uncached, new BlobReader(uncached, null, environment.warnings));
       BackupCheck.Result result =
-          new BackupCheck(uncached, environment, readData)
+          new BackupCheck(uncached, environment, readData, overwrittenPacks())
               .run(list.backups().stream().filter(selected).toList());
       return new BackupCheck.Result(
           result.backups(),
           result.readBytes(),
-          Stream.concat(list.damage().stream(), result.problems().stream()).toList());
+          Stream.concat(list.damage().stream(), result.problems().stream()).toList(),
+          result.damagedPacks());
     }
   }
 

@@ -16,4 +16,5 @@ public record CreateBackups(
                 + " and at first that of the VM's schedule.")
         @Nullable String keep,
     @Doc("The limit for uploads in bytes per second; by default the repository's.")
-        @Nullable String rate) {}
+        @Nullable String rate,
+    @Doc("Continue the VM's backups even if it was restored on another host.") boolean takeOver) {}

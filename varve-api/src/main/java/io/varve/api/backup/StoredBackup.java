@@ -16,4 +16,5 @@ public record StoredBackup(
     @Doc("The raw images in the restic snapshot, such as `vda.raw`.") List<String> files,
     @Doc("The virtual size of all disks.") long sizeBytes,
     @Doc("The retention that it was written with; absent if all backups are kept.")
-        @Nullable String keep) {}
+        @Nullable String keep,
+    @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks) {}

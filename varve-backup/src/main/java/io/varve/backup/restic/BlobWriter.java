@@ -2,8 +2,15 @@
 package io.varve.backup.restic;
 
 import com.github.luben.zstd.Zstd;
+import com.github.luben.zstd.ZstdOutputStreamNoFinalizer;
+import io.varve.backup.store.Digests;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.security.MessageDigest;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -77,7 +84,7 @@ public final class BlobWriter implements AutoCloseable {
   ///
   /// @param receiver gets its id in this thread, in the order of the calls, by the end of [#drain]
   public void add(byte[] content, Consumer<Id> receiver) {
-    encoders.submit(() -> encode(content, false, receiver));
+    encoders.submit(() -> encode(content, receiver));
   }
 
   public void drain() {
@@ -90,11 +97,11 @@ public final class BlobWriter implements AutoCloseable {
   }
 
   /// Adds the tree, and makes everything durable and indexed.
-  public Id finish(byte[] tree) {
+  public Id finish(Tree tree, Instant modified) throws IOException {
     drain();
     // A pack has blobs of one type.
     closePack();
-    Encoded encoded = encode(tree, true, _ -> {});
+    Encoded encoded = encode(tree, modified);
     append(encoded);
     closePack();
     uploads.finish();
@@ -102,15 +109,44 @@ public final class BlobWriter implements AutoCloseable {
     return encoded.id;
   }
 
-  private Encoded encode(byte[] content, boolean tree, Consumer<Id> receiver) {
+  /// The tree of a million chunks has 67 MB, so it is compressed as it is written.
+  private Encoded encode(Tree tree, Instant modified) throws IOException {
+    int blobs = tree.files().values().stream().mapToInt(Tree.File::blobs).sum();
+    ByteArrayOutputStream compressed = new ByteArrayOutputStream(4096 + 36 * blobs);
+    MessageDigest digest = Digests.create("SHA-256");
+    int[] length = {0};
+    try (OutputStream zstd =
+        new ZstdOutputStreamNoFinalizer(compressed, ResticRepository.COMPRESSION_LEVEL)) {
+      tree.encode(
+          modified,
+          new OutputStream() {
+            @Override
+            public void write(int value) throws IOException {
+              write(new byte[] {(byte) value}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] bytes, int offset, int count) throws IOException {
+              digest.update(bytes, offset, count);
+              length[0] = Math.addExact(length[0], count);
+              zstd.write(bytes, offset, count);
+            }
+          });
+    }
+    Id id = Id.read(ByteBuffer.wrap(digest.digest()));
+    return new Encoded(
+        id, true, repository.key().seal(compressed.toByteArray()), length[0], _ -> {});
+  }
+
+  private Encoded encode(byte[] content, Consumer<Id> receiver) {
     Id id = Id.of(content);
-    if (index.contains(id, tree)) {
-      return new Encoded(id, tree, null, 0, receiver);
+    if (index.contains(id, false)) {
+      return new Encoded(id, false, null, 0, receiver);
     }
     byte[] compressed = Zstd.compress(content, ResticRepository.COMPRESSION_LEVEL);
     return compressed.length < content.length
-        ? new Encoded(id, tree, repository.key().seal(compressed), content.length, receiver)
-        : new Encoded(id, tree, repository.key().seal(content), 0, receiver);
+        ? new Encoded(id, false, repository.key().seal(compressed), content.length, receiver)
+        : new Encoded(id, false, repository.key().seal(content), 0, receiver);
   }
 
   private void append(Encoded blob) {

@@ -21,7 +21,7 @@ public record Id(long a, long b, long c, long d) {
     return read(ByteBuffer.wrap(Digests.of("SHA-256", content)));
   }
 
-  private static Id read(ByteBuffer bytes) {
+  static Id read(ByteBuffer bytes) {
     return new Id(bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong());
   }
 

@@ -304,11 +304,14 @@ public final class ResticRepository {
 
   /// Reads the index without the blobs whose packs are missing or truncated.
   ///
+  /// @param damaged packs that count as missing
   /// @param lost receives the ids of those packs
-  public BlobIndex readIndexOfExistingPacks(Consumer<Id> lost, Consumer<String> damage) {
+  public BlobIndex readIndexOfExistingPacks(
+      Set<Id> damaged, Consumer<Id> lost, Consumer<String> damage) {
     // In this order, because another backup may write a pack and then its index meanwhile.
     Map<Id, Long> files = list(INDEX);
     Map<Id, Long> packs = list("data");
+    packs.keySet().removeAll(damaged);
     return readIndex(
         files,
         blob -> {

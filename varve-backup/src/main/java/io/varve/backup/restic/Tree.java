@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
-import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -45,10 +45,8 @@ public record Tree(Map<String, File> files) {
     }
   }
 
-  public byte[] encode(Instant modified) {
-    ByteArrayOutputStream bytes =
-        new ByteArrayOutputStream(
-            files.values().stream().mapToInt(file -> 512 + 67 * file.blobs()).sum());
+  /// Writes the blob, and closes the stream.
+  void encode(Instant modified, OutputStream bytes) {
     try (JsonGenerator json = Json.MAPPER.createGenerator(bytes)) {
       json.writeStartObject().writeArrayPropertyStart("nodes");
       // restic requires sorted names.
@@ -72,7 +70,6 @@ public record Tree(Map<String, File> files) {
           });
       json.writeEndArray().writeEndObject().writeRaw('\n');
     }
-    return bytes.toByteArray();
   }
 
   /// @throws IllegalArgumentException or a [JacksonException] if it is not a tree

@@ -14,16 +14,19 @@ public final class Digests {
   private Digests() {}
 
   /// Does not change the buffer's position.
-  ///
-  /// @param algorithm one that every Java has
   public static byte[] of(String algorithm, ByteBuffer content) {
+    MessageDigest digest = create(algorithm);
+    int end = content.arrayOffset() + content.limit();
+    for (int at = content.arrayOffset() + content.position(); at < end; at += SLICE) {
+      digest.update(content.array(), at, Math.min(SLICE, end - at));
+    }
+    return digest.digest();
+  }
+
+  /// @param algorithm one that every Java has
+  public static MessageDigest create(String algorithm) {
     try {
-      MessageDigest digest = MessageDigest.getInstance(algorithm);
-      int end = content.arrayOffset() + content.limit();
-      for (int at = content.arrayOffset() + content.position(); at < end; at += SLICE) {
-        digest.update(content.array(), at, Math.min(SLICE, end - at));
-      }
-      return digest.digest();
+      return MessageDigest.getInstance(algorithm);
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("every Java has " + algorithm, e);
     }

@@ -77,7 +77,7 @@ class SharedLockTest {
   }
 
   @Test
-  void aReaderWithoutALockFindsABlobThatWasMoved() {
+  void aReaderWithoutALockFindsABlobThatWasMoved() throws IOException {
     byte[] data = "data".getBytes(UTF_8);
     store(data);
     BlobReader reader = new BlobReader(repository, null, _ -> {});
@@ -89,11 +89,11 @@ class SharedLockTest {
     assertThat(reader.read(Id.of(data), false)).isEqualTo(data);
   }
 
-  private void store(byte[] data) {
+  private void store(byte[] data) throws IOException {
     try (SharedLock lock = acquire();
         BlobWriter writer = new BlobWriter(repository, new BlobIndex(), lock, () -> {})) {
       writer.add(data, _ -> {});
-      writer.finish(new Tree(Map.of()).encode(now));
+      writer.finish(new Tree(Map.of()), now);
     }
   }
 }

@@ -92,6 +92,9 @@ final class BackupGroup {
     @Option(names = "--no-snapshot", description = "use the newest existing snapshot")
     boolean noSnapshot;
 
+    @Option(names = "--take-over", description = "even if the VM was restored on another host")
+    boolean takeOver;
+
     @Option(
         names = "--rate",
         paramLabel = "SIZE",
@@ -103,7 +106,8 @@ final class BackupGroup {
       CreatedBackups result =
           session.call(
               BackupOperations.CREATE,
-              new CreateBackups(RepoGroup.name(repository), what, follow, noSnapshot, keep, rate));
+              new CreateBackups(
+                  RepoGroup.name(repository), what, follow, noSnapshot, keep, rate, takeOver));
       List<String> lines = new ArrayList<>();
       for (CreatedBackup each : result.backups()) {
         StoredBackup backup = each.backup();
@@ -162,7 +166,10 @@ final class BackupGroup {
             label(each),
             each.id().substring(0, 8),
             session.time(each.taken()),
-            each.files().size(),
+            each.files().size()
+                + (each.missingDisks().isEmpty()
+                    ? ""
+                    : ", lacks " + String.join(", ", each.missingDisks())),
             session.size(each.sizeBytes()));
       }
       session.answer(listing, table, "no backups");

@@ -16,8 +16,14 @@ public interface BackupTarget {
   /// @param id the permanent id of the VM or the disk
   /// @param state without memory; null for a disk. Its members have the names of `disks`
   /// @param reader verifies checksums, and refuses known damage
+  /// @param takeOver continue the backups even if another host has restored the VM
   record Source(
-      String name, UUID id, @Nullable ReplicaState state, List<Disk> disks, ReplicaReader reader) {}
+      String name,
+      UUID id,
+      @Nullable ReplicaState state,
+      List<Disk> disks,
+      ReplicaReader reader,
+      boolean takeOver) {}
 
   /// @param name unique in its [Source]
   /// @param address its name in [Source#reader]
@@ -34,7 +40,8 @@ public interface BackupTarget {
   /// @param isNew false if the target already had this backup
   /// @param bytes that were uploaded, by [Disk#name]
   /// @param notes what else the target did, one sentence each
-  record Stored(boolean isNew, Map<String, Long> bytes, List<String> notes) {}
+  /// @param generation that of the backup; the source's disks are raised to it
+  record Stored(boolean isNew, Map<String, Long> bytes, List<String> notes, long generation) {}
 
   /// Returns when the backup is complete and durable.
   Stored store(Source source) throws IOException;

@@ -24,6 +24,7 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Keep;
+import io.varve.engine.replica.ReplicaState;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
@@ -63,7 +64,13 @@ public final class BackupHandlers {
     Transfers transfers =
         CopyHandlers.send(
             new SendDisks(
-                request.what(), to.toString(), request.follow(), request.noSnapshot(), null, false),
+                request.what(),
+                to.toString(),
+                request.follow(),
+                request.noSnapshot(),
+                null,
+                false,
+                request.takeOver()),
             new RepositoryTarget.Options(
                 checkedKeep(request.keep()),
                 RepositoryHandlers.rate(request.rate()),
@@ -126,7 +133,9 @@ public final class BackupHandlers {
       throws IOException {
     try (Repository repository =
         RepositoryAccess.open(context, request.repository(), request.asOf())) {
-      BackupCheck.Result result = repository.check(matching(request.match()), request.readData());
+      BackupCheck.Result result =
+          repository.check(
+              request.match() == null ? null : matching(request.match()), request.readData());
       List<String> problems = new ArrayList<>(result.problems());
       if (result.backups() == 0) {
         problems.add("there is no backup to check");
@@ -179,6 +188,7 @@ public final class BackupHandlers {
 
   private static StoredBackup of(Backup backup) {
     Manifest manifest = backup.manifest();
+    ReplicaState state = manifest.state();
     return new StoredBackup(
         backup.id(),
         manifest.name(),
@@ -187,6 +197,7 @@ public final class BackupHandlers {
         backup.time(),
         manifest.disks().stream().map(Manifest.Disk::file).toList(),
         manifest.disks().stream().mapToLong(disk -> disk.snapshot().size()).sum(),
-        Objects.toString(manifest.keep(), null));
+        Objects.toString(manifest.keep(), null),
+        state == null ? List.of() : state.missingDisks());
   }
 }

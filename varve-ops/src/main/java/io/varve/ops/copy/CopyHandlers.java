@@ -84,8 +84,8 @@ public final class CopyHandlers {
       SendDisks request, RepositoryTarget.Options backups, OperationContext context)
       throws IOException {
     Destination to = destination(request.to(), context);
-    if (to.isRepository() && (Boolean.TRUE.equals(request.memory()) || request.takeOver())) {
-      throw ApiException.usage("a backup supports neither `memory` nor `takeOver`", "omit them");
+    if (to.isRepository() && Boolean.TRUE.equals(request.memory())) {
+      throw ApiException.usage("a backup has no guest memory", "omit `memory`");
     }
     Varve varve = context.varve();
     varve.vms().recover();

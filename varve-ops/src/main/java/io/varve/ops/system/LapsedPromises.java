@@ -77,6 +77,7 @@ public final class LapsedPromises {
     promises.checksums().forEach(found::scrub);
     found.bootTests(promises);
     RepositoryLocks.states(context).forEach(found::objectLock);
+    RepositoryLocks.failedChecks(context).forEach(found::failedCheck);
     return found.items;
   }
 
@@ -193,6 +194,17 @@ public final class LapsedPromises {
         advice + "varve backup create %s %s".formatted(what, repository),
         BackupOperations.CREATE,
         Map.of("what", what, "repository", repository));
+  }
+
+  private void failedCheck(String repository, String problem) {
+    add(
+        AttentionKind.REPLICA_STALE,
+        SubjectKind.REPOSITORY,
+        repository,
+        "its check has failed: " + problem,
+        Fixes.manual(
+            "Back up again, which uploads the lost chunks that the VM still has. Delete the backups that stay damaged. Then run: varve backup check %s --read-data"
+                .formatted(repository)));
   }
 
   private void objectLock(RepositoryLock lock) {

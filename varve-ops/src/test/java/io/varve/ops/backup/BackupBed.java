@@ -107,7 +107,7 @@ final class BackupBed implements AutoCloseable {
     CreatedBackups result =
         ops.call(
             BackupOperations.CREATE,
-            new CreateBackups(REPO, "main/" + disk, follow, false, keep, rate));
+            new CreateBackups(REPO, "main/" + disk, follow, false, keep, rate, false));
     assertThat(result.failed()).isEmpty();
     return result.backups().getFirst();
   }

@@ -154,7 +154,8 @@ class DirectoryBackupTest {
   @Test
   void theBackupOfANamedSnapshotWarnsOfItsRetention() {
     bed.add(directory);
-    CreateBackups request = new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null);
+    CreateBackups request =
+        new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null, false);
     assertThat(bed.ops.call(BackupOperations.CREATE, request).warnings())
         .anyMatch(warning -> warning.contains("also applies to shop@monday"));
   }
@@ -183,6 +184,21 @@ class DirectoryBackupTest {
     assertThat(bed.check(true).problems()).isEmpty();
     bed.restore("shop", "monday", "healed", false, null);
     assertThat(bed.content("healed")).isEqualTo(bed.content("shop@monday"));
+  }
+
+  @Test
+  void theStatusShowsAFailedCheckAndUpkeepUploadsTheDamagedPackAgain() throws IOException {
+    bed.add(directory);
+    bed.backUp("shop", null, null, true);
+    flip(largestPack(), CHUNK + 1000);
+    assertThat(bed.check(true).ok()).isFalse();
+    assertThat(bed.check(false).ok()).isTrue();
+    assertThat(bed.status().attention())
+        .anyMatch(item -> item.urgent() && item.message().contains("is damaged"));
+
+    assertThat(bed.upkeep().exitCode()).isZero();
+    assertThat(bed.check(true).problems()).isEmpty();
+    assertThat(bed.status().ok()).isTrue();
   }
 
   @Test

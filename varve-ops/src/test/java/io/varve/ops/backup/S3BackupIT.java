@@ -164,6 +164,26 @@ class S3BackupIT {
   }
 
   @Test
+  void aNewHostFindsAnOverwrittenPackAndNoBackupUsesIt() throws IOException {
+    String location = server.bucket("overwritten", true);
+    bed.add(server, location, "3d", null);
+    bed.backUp("shop");
+    Path garbage = Files.write(folder.resolve("garbage"), new byte[3 * MIB]);
+    for (String pack : server.keys("overwritten", "data")) {
+      server.request("PUT", "/overwritten/" + pack, "--data-binary", "@" + garbage).ok();
+    }
+    try (BackupBed other = new BackupBed(folder.resolve("b"))) {
+      assertThatThrownBy(() -> other.add(server, location, "3d", null))
+          .hasMessageContaining("was overwritten");
+      assertThat(other.check(false).problems()).first().asString().contains("shop@monday");
+    }
+    bed.write("shop", 0, 512);
+    assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("was overwritten");
+    bed.restore("shop", null, "copy", false, null);
+    assertThat(bed.content("copy")).isEqualTo(bed.content("shop"));
+  }
+
+  @Test
   void aServerThatDoesNotEnforceLocksIsRefused() throws IOException {
     String plain = server.bucket("plain", false);
     assertThatThrownBy(() -> bed.add(server, plain, "3d", null))

@@ -2,6 +2,7 @@
 package io.varve.ops.life;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
@@ -91,6 +92,25 @@ final class BackupLifeModelTest {
     }
   }
 
+  @Test
+  void aHostThatReturnsAfterARestoreLeavesTheBackupsAlone() throws IOException {
+    try (Site opened = begin(root, Seed.forTest("return"))) {
+      site = opened;
+      Guest former = guest;
+      guest = restore(opened.kvm2, "web", null, null);
+      backUp();
+      List<StoredBackup> before = backups();
+      assertThat(opened.upkeep(former.host).exitCode()).isOne();
+      assertThat(backups()).isEqualTo(before);
+
+      former.host.call(
+          BackupOperations.CREATE,
+          new CreateBackups(REPO, "vm:web", false, false, null, null, true));
+      assertThat(opened.upkeep(former.host).exitCode()).isZero();
+      assertThatThrownBy(this::backUp).hasMessageContaining("was restored elsewhere");
+    }
+  }
+
   private Site begin(Path folder, Seed seed) throws IOException {
     log.clear();
     states.clear();
@@ -162,7 +182,7 @@ final class BackupLifeModelTest {
     CreatedBackups result =
         guest.host.call(
             BackupOperations.CREATE,
-            new CreateBackups(REPO, "vm:" + guest.name, true, false, "4,3h", null));
+            new CreateBackups(REPO, "vm:" + guest.name, true, false, "4,3h", null, false));
     assertThat(result.failed()).isEmpty();
     states.put(newest().id(), guest.state);
     drill(newest());

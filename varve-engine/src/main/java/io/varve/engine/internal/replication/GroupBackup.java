@@ -8,6 +8,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
@@ -40,7 +41,11 @@ import java.util.stream.Stream;
 ///
 /// @param to the target's label in [ReplicationRow#destination]
 record GroupBackup(
-    ReplicationDependencies dependencies, EngineServices services, SourceGroup group, String to) {
+    ReplicationDependencies dependencies,
+    EngineServices services,
+    SourceGroup group,
+    String to,
+    boolean takeOver) {
   /// Refuses a part of a VM, which would displace complete backups. Call it before the snapshot is
   /// selected.
   void prepare() throws IOException {
@@ -76,7 +81,13 @@ record GroupBackup(
       stored = target.store(source);
     }
     for (int i = 0; i < group.disks().size(); i++) {
-      record(group.disks().get(i), source.disks().get(i));
+      Resolver.Found disk = group.disks().get(i);
+      if (source.disks().get(i).generation() < stored.generation()) {
+        Context context = dependencies.context();
+        GenerationRow.raise(
+            context, disk.disk(), stored.generation(), GenerationRow.isCopy(context, disk.disk()));
+      }
+      record(disk, source.disks().get(i));
     }
     List<String> warnings = new ArrayList<>(group.leftOut());
     warnings.addAll(selection.warnings());
@@ -139,14 +150,15 @@ record GroupBackup(
     VmView vm = group.vm();
     if (vm == null) {
       return new BackupTarget.Source(
-          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader);
+          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver);
     }
     return new BackupTarget.Source(
         vm.name(),
         new VmCatalog(dependencies.context()).id(vm.name()).orElse(disks.getFirst().id()),
         state(vm, bySnapshot, selection),
         disks,
-        reader);
+        reader,
+        takeOver);
   }
 
   /// The state of the VM snapshot that the selected snapshots form.

@@ -117,7 +117,7 @@ final class ReplicationRun implements Copies.Run {
 
   private List<CopyOutcome> backUp(SourceGroup group, String to, BackupTarget target)
       throws IOException {
-    GroupBackup backup = new GroupBackup(dependencies, services, group, to);
+    GroupBackup backup = new GroupBackup(dependencies, services, group, to, takeOver);
     backup.prepare();
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
     String key = group.disks().getFirst().address();
