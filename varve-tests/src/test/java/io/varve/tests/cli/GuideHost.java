@@ -212,7 +212,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
 
   /// Does what the guest of a VM would do.
   ///
-  /// @param action `write` for a domain of libvirt, `poweroff` for a plain QEMU
+  /// @param action `write` or `lose` for a domain of libvirt, `poweroff` for a plain QEMU
   @Override
   public void guest(String action, String vm) throws IOException {
     switch (action) {
@@ -223,6 +223,10 @@ final class GuideHost implements GuideIT.Host, Closeable {
               "qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend \"" + io + '"';
           libvirt.virsh("qemu-monitor-command", "--hmp", vm, command).ok();
         }
+      }
+      case "lose" -> {
+        libvirt.virsh("destroy", vm);
+        libvirt.virsh("undefine", vm).ok();
       }
       case "poweroff" -> powerOff(root.resolve("run/" + vm + ".pid"));
       default -> throw new AssertionError("no such action of a guest: " + action);

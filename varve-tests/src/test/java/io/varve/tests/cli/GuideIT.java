@@ -67,6 +67,11 @@ class GuideIT {
     assertWork("p", List.of(Checkout.root().resolve("docs/guide/protect.md")));
   }
 
+  @Test
+  void backupsWorkAsShown() throws IOException {
+    assertWork("b", List.of(Checkout.root().resolve("docs/guide/backups.md")));
+  }
+
   /// Each page continues where the one before it ended, in the order of the table of contents.
   @Test
   void guideWorksAsShown() throws IOException {
@@ -81,9 +86,9 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first three have hosts of their own, and a cluster needs several.
+    // The first four have hosts of their own, and a cluster needs several.
     Pattern elsewhere =
-        Pattern.compile("/(protect|disaster-recovery|failback|cluster[\\w-]*)\\.md$");
+        Pattern.compile("/(protect|backups|disaster-recovery|failback|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }
