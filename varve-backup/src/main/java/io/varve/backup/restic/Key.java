@@ -15,6 +15,8 @@ import javax.crypto.Cipher;
 import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 import org.bouncycastle.crypto.generators.SCrypt;
+import org.bouncycastle.crypto.macs.Poly1305;
+import org.bouncycastle.crypto.params.KeyParameter;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -129,7 +131,12 @@ public final class Key {
     aes.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(bytes, 32, BLOCK, "AES"));
     byte[] oneTime = Arrays.copyOfRange(bytes, 48, 48 + 2 * BLOCK);
     aes.doFinal(message, offset, BLOCK, oneTime, BLOCK);
-    return Poly1305.mac(oneTime, message, offset + BLOCK, length);
+    Poly1305 poly = new Poly1305();
+    poly.init(new KeyParameter(oneTime));
+    poly.update(message, offset + BLOCK, length);
+    byte[] mac = new byte[BLOCK];
+    poly.doFinal(mac, 0);
+    return mac;
   }
 
   /// A file for `keys/` that contains this key under a password.
