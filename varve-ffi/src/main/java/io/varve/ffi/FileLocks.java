@@ -4,6 +4,9 @@ package io.varve.ffi;
 import io.varve.ffi.kernel.Kernel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 
 /// Byte-range locks that belong to an open file description (`F_OFD_SETLK`), not to the process:
 /// two opens of one file conflict even inside one process, and closing one does not drop the
@@ -103,6 +106,40 @@ public final class FileLocks {
               return result < 0 ? result : flock.getShort(0) == F_UNLCK ? 0 : 1;
             })
         == 1;
+  }
+
+  /// Like [#heldElsewhere], and also finds the lock of a read-only descriptor on another NFS host.
+  /// A client that has a read delegation keeps such locks to itself, and tests locks without asking
+  /// the server. This recalls the delegations, which may take until a failed host's lease ends.
+  public boolean heldByAnyReader(long start, long length) throws IOException {
+    if (heldElsewhere(start, length)) {
+      return true;
+    }
+    if (fd.fileSystemType() != FileSystemStat.NFS) {
+      return false;
+    }
+    Path file = Path.of("/proc/self/fd/" + fd.retain(false));
+    // An open for writing recalls them, and with `O_DIRECT` it asks for none itself.
+    try (Fd _ = Fd.open(file, 0, OpenFlag.WRITE, OpenFlag.DIRECT)) {
+      return heldElsewhere(start, length);
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.EACCES && e.errno() != Errno.EROFS) {
+        throw e;
+      }
+      recallAsOwner(file);
+      return heldElsewhere(start, length);
+    } finally {
+      fd.release();
+    }
+  }
+
+  /// Setting the mode recalls delegations too, and needs no write permission.
+  private static void recallAsOwner(Path file) throws IOException {
+    try {
+      Files.setAttribute(file, "unix:mode", Files.getAttribute(file, "unix:mode"));
+    } catch (FileSystemException _) {
+      // A user who may neither write the file nor change its mode cannot endanger its readers.
+    }
   }
 
   /// Fills in the struct of this thread and returns its address.

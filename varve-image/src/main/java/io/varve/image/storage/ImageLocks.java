@@ -50,7 +50,7 @@ final class ImageLocks {
         }
       }
       for (Permission unshared : mode.unshared()) {
-        if (locks.heldElsewhere(unshared.hasByte(), 1)) {
+        if (isHeld(unshared)) {
           throw inUse(
               "shared \"" + unshared.qemuName() + "\"",
               "it is already open for " + unshared.doing());
@@ -108,10 +108,16 @@ final class ImageLocks {
   /// True if another opener, in any process, holds this permission.
   boolean doneElsewhere(Permission permission) throws IOException {
     try {
-      return locks.heldElsewhere(permission.hasByte(), 1);
+      return isHeld(permission);
     } catch (SystemCallException e) {
       throw noLocks(e);
     }
+  }
+
+  private boolean isHeld(Permission permission) throws IOException {
+    return permission == Permission.READ
+        ? locks.heldByAnyReader(permission.hasByte(), 1)
+        : locks.heldElsewhere(permission.hasByte(), 1);
   }
 
   /// Must be called before the file is closed, which drops all its locks.

@@ -81,7 +81,7 @@ final class OwnReaders {
       }
     }
     synchronized (readers) {
-      return !locks.heldElsewhere(BYTE, 1) || readers.aloneWithoutOthers(locks);
+      return !locks.heldByAnyReader(BYTE, 1) || readers.aloneWithoutOthers(locks);
     }
   }
 
@@ -105,7 +105,7 @@ final class OwnReaders {
           // reader.
         }
       }
-      return !locks.heldElsewhere(BYTE, 1);
+      return !locks.heldByAnyReader(BYTE, 1);
     } finally {
       relock(unlocked);
     }

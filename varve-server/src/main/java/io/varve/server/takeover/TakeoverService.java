@@ -26,6 +26,7 @@ import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -113,9 +114,10 @@ public final class TakeoverService {
     tasks.start("failure-detection", DETECT, _ -> detector.check());
     tasks.start("takeover-arming", DETECT, _ -> reporter.reportOnceLeased());
     tasks.start("host-report", REPORT, _ -> reporter.reportHost());
+    List<DiskAddress> unannounced = new ArrayList<>();
     LockMonitor nfs = Takeovers.of(varve).monitorLocks();
     tasks.start("host-status", STATUS, _ -> reporter.reportStatus(nfs.failedDisks()));
-    tasks.start("nfs-locks", RETURN, _ -> announce(nfs.check(), events));
+    tasks.start("nfs-locks", RETURN, _ -> announce(nfs, unannounced, events));
     tasks.start(
         "cluster-events",
         STATUS,
@@ -138,14 +140,18 @@ public final class TakeoverService {
     };
   }
 
-  private void announce(List<DiskAddress> lost, ClusterEvents events) {
+  /// @param lost keeps the disks until the cluster has a quorum to store the event
+  private void announce(LockMonitor monitor, List<DiskAddress> lost, ClusterEvents events)
+      throws IOException {
+    if (lost.addAll(monitor.check())) {
+      log.error(HostReporter.lostLocks(lost));
+    }
     if (!lost.isEmpty()) {
-      String message = HostReporter.lostLocks(lost);
-      log.error(message);
       events.hostFailed(
           Owners.of(varve).self().name(),
           lost.stream().map(DiskAddress::pool).distinct().toList(),
-          message);
+          HostReporter.lostLocks(lost));
+      lost.clear();
     }
   }
 

@@ -165,6 +165,36 @@ class NfsClusterIT {
     assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out()).isEmpty();
   }
 
+  /// A reader without `O_DIRECT` gets a delegation, and sends none of its locks to the server.
+  @Test
+  @Order(3)
+  void aMergeWaitsForAReaderThatHasADelegation() throws IOException {
+    createDisk("base");
+    for (int block = 1; block <= 2; block++) {
+      hosts.shell(1, "qemu-io -c 'write -P %d %1$dM 64k' %s".formatted(block, file("base"))).ok();
+      hosts.post(1, DISKS + "/base/snapshots", "{'name':'s" + block + "'}");
+    }
+    hosts.post(1, DISKS + "/base/snapshots/s2/clones", "{'name':'reader'}");
+    String layer = hosts.read(1, DISKS + "/base/snapshots/s2").findPath("file").asString();
+    String delegated =
+        "grep -h 'type: deleg' /proc/fs/nfsd/clients/*/states | grep -q "
+            + Path.of(layer).getFileName();
+    // The server grants no delegation for up to a minute after it has recalled one.
+    hosts.await(
+        "a delegation",
+        () -> {
+          hosts.shell(2, "head -c 1 " + layer + " >/dev/null").ok();
+          return hosts.bed.run(ThreeHosts.STORE, "sh", "-c", delegated).exit() == 0;
+        });
+
+    try (FileClient reader = new FileClient(hosts, 2, "writeback", file("reader"))) {
+      hosts.patiently(() -> hosts.api(1, "DELETE", DISKS + "/base/snapshots/s1", "")).ok();
+
+      assertThat(hosts.read(1, "/jobs").toString()).contains("would not see the merged data");
+      assertThat(reader.run("read -P 1 1M 64k")).contains("read 65536/65536");
+    }
+  }
+
   /// The old host is suspended as a whole, and resumes after the takeover.
   @Test
   @Order(4)
