@@ -20,6 +20,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.EngineViews;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
@@ -34,7 +35,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
@@ -47,6 +51,7 @@ class TakeoversTest {
   private static final DiskAddress DISK = DiskAddress.parse("main/a");
   private static final DiskHost.Claim CLIENT =
       new DiskHost.Claim("serve:/s", "nbd", ClientProcess.UNKNOWN);
+  private static final int L1_OFFSET_FIELD = 40;
   private static final int FAR = 1 << 19;
 
   @TempDir Path folder;
@@ -143,6 +148,49 @@ class TakeoversTest {
     takeovers.recover(DISK);
 
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
+  }
+
+  @Test
+  void aTakeoverThatIsRepeatedFreesTheLeaks() throws IOException {
+    DiskOwner owner = loseFirstHost();
+    Runnable interruption =
+        () -> {
+          throw new IllegalStateException("interrupted");
+        };
+    assertThatThrownBy(() -> Takeovers.of(second).seize(owner, interruption))
+        .hasMessageContaining("interrupted");
+    assertThat(Owners.of(second).of(DISK)).isEqualTo(owner);
+
+    assertThat(Takeovers.of(second).seize(owner, () -> {})).isTrue();
+
+    assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
+  }
+
+  @Test
+  void aFailedRepairIsReportedAndTheDiskIsStillTaken() throws IOException {
+    DiskOwner owner = loseFirstHost();
+    Path file = second.disks().path(DISK);
+    ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file));
+    int table = (int) image.getLong((int) image.getLong(L1_OFFSET_FIELD));
+    // The first guest cluster now points to the table that maps it.
+    Files.write(file, image.putLong(table, Long.MIN_VALUE | table).array());
+    List<String> warnings = new ArrayList<>();
+    ProgressListener listener =
+        new ProgressListener() {
+          @Override
+          public void progress(String phase, long done, long total) {}
+
+          @Override
+          public void warning(String message) {
+            warnings.add(message);
+          }
+        };
+
+    Varve view = EngineViews.of(second).view(listener, Set.of());
+    assertThat(Takeovers.of(view).seize(owner, () -> {})).isTrue();
+
+    assertThat(warnings).anyMatch(text -> text.startsWith("cannot free the leaked clusters of"));
+    assertThat(Owners.of(second).of(DISK)).isNull();
   }
 
   @Test
