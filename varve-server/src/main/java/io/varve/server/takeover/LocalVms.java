@@ -31,7 +31,9 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
 
   /// Defines and registers a VM. It may be repeated.
   void install(VmRecord record) throws IOException {
-    PortableVm vm = record.vm().withAddress(addressHere(record.vm().address()));
+    String address = record.vm().address();
+    PortableVm vm =
+        record.vm().withAddress(record.isArriving() ? addressHere(address, environment) : address);
     // A domain that has only lost its registration may have newer files than the copy.
     boolean current =
         Guests.of(varve)
@@ -50,11 +52,15 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
     engine().register(vm);
   }
 
-  /// As in a migration, `LIBVIRT_DEFAULT_URI` selects the daemon that receives VMs.
-  private String addressHere(String address) {
+  /// As in a migration, `LIBVIRT_DEFAULT_URI` selects the daemon that receives VMs. Without it, the
+  /// former host's URI is kept only if it names neither a host nor a socket.
+  static String addressHere(String address, Map<String, String> environment) {
     String uri = environment.get("LIBVIRT_DEFAULT_URI");
-    int name = address.indexOf(address.contains("://") ? '#' : ':') + 1;
-    return uri == null ? address : "libvirt:" + uri + "#" + address.substring(name);
+    if (uri == null && address.matches("libvirt:qemu:///(system|session)#.*")) {
+      return address;
+    }
+    String domain = address.substring(address.indexOf(address.contains("://") ? '#' : ':') + 1);
+    return "libvirt:" + (uri == null ? "" : uri + "#") + domain;
   }
 
   /// True while systemd shuts the host down. `libvirt-guests` then stops the guests as an
