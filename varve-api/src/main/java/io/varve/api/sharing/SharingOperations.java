@@ -57,6 +57,20 @@ public final class SharingOperations {
           .internal()
           .returns(FoundReaders.class);
 
+  public static final Operation<SyncSettings, SyncedSettings> SYNC_SETTINGS =
+      Operation.post("syncClusterSettings", "/peer/settings", SyncSettings.class)
+          .requires(Permission.ADMINISTER, "Exchanges this host's settings with the cluster")
+          .runs(Placement.LOCAL)
+          .internal()
+          .returns(SyncedSettings.class);
+
+  public static final Operation<RunHooks, HookResults> RUN_HOOKS =
+      Operation.post("runSnapshotHooks", "/peer/hooks", RunHooks.class)
+          .requires(Permission.ADMINISTER, "Runs the hooks of a snapshot on its VM's host")
+          .runs(Placement.LOCAL)
+          .internal()
+          .returns(HookResults.class);
+
   public static final Operation<RelayRequest, RelayedResult> RELAY =
       Operation.post("relayRequest", "/peer/relays", RelayRequest.class)
           .requires(Permission.ADMINISTER, "Passes a command's request on to another host")

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Boot tests of VM snapshots. Thread-safe; throws [io.varve.engine.VarveException].
@@ -105,5 +106,7 @@ public interface Verifications {
   /// Runs the schedules that are due, and deletes the disks that killed tests have restored.
   ///
   /// @param pool only the VMs in this pool; null for all
-  void runDue(@Nullable String pool, Backups backups, Consumer<UpkeepEvent> events);
+  /// @param here false for a test that another host runs
+  void runDue(
+      @Nullable String pool, Predicate<Spec> here, Backups backups, Consumer<UpkeepEvent> events);
 }

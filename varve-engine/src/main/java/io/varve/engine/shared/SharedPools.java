@@ -34,6 +34,16 @@ public interface SharedPools {
   /// @param trusted mounts that are not known to be safe are accepted
   record SharedPool(UUID id, String name, Path path, UUID cluster, boolean trusted) {}
 
+  /// What a file in the home's `follows`, `verify` or `excluded` applies to.
+  ///
+  /// @param pools the names of its pools; empty if the file is damaged or its subject is not found
+  /// @param byId it names a VM or disk by its ID, and so means the same one in every home
+  /// @param destination of a replication
+  record Subject(List<String> pools, boolean byId, @Nullable String destination) {}
+
+  /// Asks no VM.
+  Subject subjectOf(String folder, String name, String text);
+
   /// The shared pools of this home, by their last known rows.
   List<SharedPool> list();
 
@@ -43,6 +53,9 @@ public interface SharedPools {
 
   /// The same for all pools on virtual storage, because an unread pool may be shared.
   List<VarveException> unavailable();
+
+  /// True if no cluster shares a pool, but other hosts have changed it or may mount it.
+  boolean hasUncoordinatedHosts(String pool);
 
   /// Makes a pool shared by this home's cluster. It may be repeated.
   ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
+import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
@@ -16,13 +17,14 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryTarget;
-import io.varve.ops.sharing.SharedUpkeep;
+import io.varve.ops.sharing.ReplicationClaims;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -36,18 +38,53 @@ public final class FollowedReplication {
   public static void run(
       OperationContext context, @Nullable String pool, BiConsumer<String, UpkeepEvent> events)
       throws IOException {
+    try (ReplicationClaims claims = new ReplicationClaims(context)) {
+      run(context, pool, claims, events);
+    }
+  }
+
+  private static List<Copies.Followed> claim(
+      List<Copies.Followed> all, ReplicationClaims claims, BiConsumer<String, UpkeepEvent> events) {
+    List<Copies.Followed> due = new ArrayList<>();
+    for (Copies.Followed each : all) {
+      Problem obstacle = claims.obstacle(each).orElse(null);
+      if (obstacle != null) {
+        String cure = Objects.requireNonNullElse(obstacle.cure(), "");
+        for (String disk : each.disks()) {
+          events.accept(each.to(), failure(disk, "this host " + obstacle.detail(), cure));
+        }
+      } else if (claims.claim(each)) {
+        due.add(each);
+      } else {
+        events.accept(each.to(), note(each.what(), "another host replicates it to " + each.to()));
+      }
+    }
+    return due;
+  }
+
+  private static void run(
+      OperationContext context,
+      @Nullable String pool,
+      ReplicationClaims claims,
+      BiConsumer<String, UpkeepEvent> events)
+      throws IOException {
     Copies copies = context.varve().copies();
     List<Copies.Followed> due =
-        copies.followed().stream()
-            .filter(each -> pool == null || isIn(each, pool))
-            .filter(each -> SharedUpkeep.replicates(context, each))
-            .toList();
+        claim(
+            copies.followed().stream().filter(each -> pool == null || isIn(each, pool)).toList(),
+            claims,
+            events);
     // The other steps of upkeep report a pool that cannot be read.
     for (CopyView copy : copies.list((_, _) -> {})) {
       if (pool != null && !pool.equals(Addresses.pool(copy.disk()))) {
         continue;
       }
-      if (ReplicationLapse.affects(copy)) {
+      String missing = copy.followedElsewhere() ? claims.missingHost(copy).orElse(null) : null;
+      if (missing != null) {
+        String reason = "only host '%s' can do that, and it is down".formatted(missing);
+        String cure = "Start that host, or replicate to a destination that all hosts reach.";
+        events.accept(copy.to(), failure(copy.disk(), copy.to(), reason, cure));
+      } else if (ReplicationLapse.affects(copy)) {
         events.accept(copy.to(), lapse(copy));
       } else if (copy.followedElsewhere()) {
         events.accept(
@@ -172,7 +209,10 @@ public final class FollowedReplication {
   }
 
   private static UpkeepEvent failure(String subject, String to, String reason, String cure) {
-    String text = "not replicated to %s: %s".formatted(to, reason);
+    return failure(subject, "not replicated to %s: %s".formatted(to, reason), cure);
+  }
+
+  private static UpkeepEvent failure(String subject, String text, String cure) {
     return new UpkeepEvent(
         Kind.FAILED, subject, List.of(), text, cure, 0, List.of(), List.of(), pools(subject));
   }

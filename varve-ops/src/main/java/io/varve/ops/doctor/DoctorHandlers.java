@@ -20,6 +20,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.pool.LowSpaceCheck;
 import io.varve.ops.sharing.CephChecks;
+import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.util.ArrayList;
@@ -67,6 +68,13 @@ public final class DoctorHandlers {
         Finding missing =
             new Finding(FindingKind.UNREADABLE, null, e.reason(), null, e.cure(), false);
         findings.add(new PoolFindings(name, 0, 0, 1, List.of(missing)));
+      }
+    }
+    // Settings belong to no pool, and are reported with the first shared one.
+    for (int i = 0; i < findings.size(); i++) {
+      if (owners.isShared(findings.get(i).pool())) {
+        findings.set(i, withProblems(findings.get(i), ClusterSettings.problems(context)));
+        break;
       }
     }
     ClusterHealth.warnOfCapacity(context);

@@ -2,15 +2,23 @@
 package io.varve.ops.failover;
 
 import io.varve.engine.Pause;
+import io.varve.engine.file.AtomicFile;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.json.ApiJson;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import tools.jackson.core.JacksonException;
 
 /// The [VmRecord]s in the cluster's store. Every change is a compare-and-set. Thread-safe.
 public final class VmRecords {
@@ -19,6 +27,9 @@ public final class VmRecords {
 
   /// A record as it was read.
   public record Stored(VmRecord value, long revision) {}
+
+  /// The file of [#saveCopy].
+  public record Copy(List<VmRecord> vms) {}
 
   private record Listing(long revision, List<Stored> records) {}
 
@@ -57,6 +68,34 @@ public final class VmRecords {
   /// Like [#list], without the revisions.
   public List<VmRecord> all() {
     return list().stream().map(Stored::value).toList();
+  }
+
+  private static Path copy(Path home) {
+    return home.resolve("cluster/vms.json");
+  }
+
+  /// Keeps a copy of all records in a member's home, for a rebuild.
+  public void saveCopy(Path home) throws IOException {
+    String text = ApiJson.compact(new Copy(all())) + "\n";
+    if (Files.notExists(copy(home)) || !Files.readString(copy(home)).equals(text)) {
+      AtomicFile.of(copy(home)).write(text);
+    }
+  }
+
+  /// The keys and values with which a new etcd starts.
+  ///
+  /// @param damaged receives the reason if the copy cannot be used
+  public static Map<String, String> savedEntries(Path home, Consumer<String> damaged)
+      throws IOException {
+    try {
+      return Files.notExists(copy(home))
+          ? Map.of()
+          : ApiJson.read(Files.readString(copy(home)), Copy.class).vms().stream()
+              .collect(Collectors.toMap(vm -> PREFIX + vm.id(), ApiJson::compact));
+    } catch (JacksonException _) {
+      damaged.accept(copy(home) + " is damaged, so the settings of VMs are lost");
+      return Map.of();
+    }
   }
 
   public Optional<Stored> get(UUID id) {

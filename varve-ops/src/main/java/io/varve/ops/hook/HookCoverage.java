@@ -9,13 +9,28 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
+import io.varve.ops.io.Tool;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Compares the patterns of hooks with the VMs, disks and pools that exist.
 public final class HookCoverage {
+  /// A first word that the shell takes literally.
+  private static final Pattern PROGRAM = Pattern.compile("\\s*([\\w./][\\w./+-]*)(?:[\\s;|&]|$)");
+
+  private static final String FIND_PROGRAM =
+      "cd \"$1\" && case $2 in */*) test -x \"$2\" ;; *) command -v \"$2\" ;; esac";
+
   private final OperationContext context;
   private final HookStore store;
 
@@ -49,6 +64,45 @@ public final class HookCoverage {
     List<String> all = new ArrayList<>(EngineViews.of(context.varve()).poolNames());
     context.varve().disks().list(null).forEach(disk -> all.add(disk.address()));
     return all;
+  }
+
+  /// Whether a hook applies to anything in these pools. Empty if it matches nothing at all.
+  ///
+  /// @throws IOException if its file is damaged, or others could have written it
+  public Optional<Boolean> appliesTo(String hook, Set<String> pools) throws IOException {
+    String match = store.require(hook).match();
+    if (match == null) {
+      return Optional.of(true);
+    }
+    HookPattern pattern = HookPattern.parse(match);
+    List<String> matched =
+        Stream.concat(
+                VmDirectory.of(context.varve()).list().stream()
+                    .filter(vm -> pattern.matchesVm(vm.name()))
+                    .flatMap(vm -> vm.disks().stream()),
+                storage().stream().filter(pattern::matchesStorage))
+            .map(address -> address.replaceFirst("/.*", ""))
+            .toList();
+    return matched.isEmpty()
+        ? Optional.empty()
+        : Optional.of(matched.stream().anyMatch(pools::contains));
+  }
+
+  /// Describes each of these hooks whose command begins with a program that this host lacks.
+  public List<String> missingPrograms(Predicate<Hook> selected) throws IOException {
+    List<String> missing = new ArrayList<>();
+    for (Hook hook : store.list(context::warn).stream().filter(selected).toList()) {
+      Matcher program = PROGRAM.matcher(Objects.requireNonNullElse(hook.command(), ""));
+      if (program.lookingAt()
+          && !Tool.at(Path.of("/bin/sh"))
+              .run("-c", FIND_PROGRAM, "sh", context.home(), program.group(1))
+              .ok()) {
+        missing.add(
+            "hook '%s' needs %s, which is missing or not executable"
+                .formatted(hook.name(), program.group(1)));
+      }
+    }
+    return missing;
   }
 
   public static String describe(Hook unmatched) {

@@ -32,6 +32,7 @@ import io.varve.ops.auth.Authorization;
 import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.FreezeTimeouts;
 import io.varve.ops.vm.LibvirtWarnings;
+import io.varve.ops.vm.MigrationWarnings;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -76,6 +77,9 @@ public final class ScheduleHandlers {
     Schedule after = schedules.set(merged(request, subject, before));
     if (before == null) {
       UpkeepRecord.write(context, false);
+    }
+    if (!after.keep().isNone()) {
+      MigrationWarnings.warn(context, subject);
     }
     return new SavedSchedule(
         ScheduleResults.of(after),

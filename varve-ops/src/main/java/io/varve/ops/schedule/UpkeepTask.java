@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
+import io.varve.api.Problem;
 import io.varve.api.hook.Hook;
 import io.varve.api.job.Job;
 import io.varve.api.schedule.RunUpkeep;
@@ -25,10 +26,13 @@ import io.varve.ops.job.StalledJobs;
 import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.scrub.BackgroundChecksums;
+import io.varve.ops.sharing.ClusterSettings;
+import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -74,6 +78,9 @@ final class UpkeepTask {
     List<Job> jobs;
     List<String> warnings = new ArrayList<>();
     try {
+      if (!dryRun) {
+        attempt("settings", this::refreshSettings);
+      }
       runSchedules();
       attempt("hooks", this::reportUnmatchedHooks);
       sendNotifications();
@@ -122,6 +129,15 @@ final class UpkeepTask {
             new SnapshotHooks(context, this::hookFailed));
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);
+    }
+  }
+
+  private void refreshSettings() throws IOException {
+    for (Problem each : ClusterSettings.refresh(context)) {
+      String cure = Objects.requireNonNullElse(each.cure(), "");
+      report(
+          new UpkeepEvent(
+              UpkeepEvent.Kind.FAILED, "settings", List.of(), each.detail(), cure, 0, List.of()));
     }
   }
 
@@ -225,6 +241,7 @@ final class UpkeepTask {
             Verifications.of(varve)
                 .runDue(
                     pool,
+                    test -> SharedUpkeep.testsBoot(context, test),
                     new BackupVerification(context),
                     event -> {
                       report(event);

@@ -65,6 +65,10 @@ public final class OwnerHosts {
     return new OwnerHosts(shared, owners, view, Owners.of(varve).self().id());
   }
 
+  public boolean isShared(String pool) {
+    return shared.contains(pool);
+  }
+
   /// The disks that are in use, by address.
   public List<DiskOwner> inUse() {
     return owners.values().stream().filter(DiskOwner::isExclusive).toList();

@@ -47,9 +47,10 @@ public final class Router {
     Owners.of(varve).connect(new PeerCalls(cluster));
   }
 
-  /// Runs the request here with `handler`, or on the owner.
-  public <Q extends Record, R> R run(Operation<Q, R> operation, Q request, Handler<Q, R> handler)
+  /// Runs the request here with `own`, or on the owner.
+  public <Q extends Record, R> R run(Operation<Q, R> operation, Q request, Handler<Q, R> own)
       throws IOException {
+    Handler<Q, R> handler = (_, _) -> ClusterSettings.change(operation, request, own, context);
     if (placement(operation, request) == Placement.LOCAL) {
       return handler.handle(request, context);
     }

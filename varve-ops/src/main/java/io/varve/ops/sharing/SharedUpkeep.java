@@ -2,16 +2,25 @@
 package io.varve.ops.sharing;
 
 import io.varve.api.Problem;
+import io.varve.api.sharing.HookResults;
+import io.varve.api.sharing.RunHooks;
+import io.varve.api.sharing.SharingOperations;
 import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.recovery.Verifications;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.Sha256;
 import io.varve.ops.cluster.Cluster;
-import io.varve.ops.cluster.ClusterStore;
+import io.varve.ops.cluster.Member;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// What upkeep asks of the cluster. Schedules and jobs need nothing from it but a quorum, because
 /// locks in the pool already let them run only once.
@@ -31,26 +40,85 @@ public final class SharedUpkeep {
         : Optional.ofNullable(cluster.view().noQuorum()).map(why -> new Blocked(shared, why));
   }
 
-  private static Set<String> sharedPools(OperationContext context) {
+  static Set<String> sharedPools(OperationContext context) {
     return SharedPools.of(context.varve()).list().stream()
         .map(SharedPools.SharedPool::name)
         .collect(Collectors.toSet());
   }
 
-  /// True if this host runs an automatic replication. Several hosts may have the same one, so that
-  /// it outlives each of them. The first to ask runs it for as long as its server is alive.
-  public static boolean replicates(OperationContext context, Copies.Followed followed) {
+  /// True if every host could run a replication.
+  static boolean isShared(Copies.Followed followed, Set<String> shared) {
+    return !followed.disks().isEmpty()
+        && shared.containsAll(followed.disks().stream().map(Addresses::pool).toList())
+        && SettingsMirror.isCommon(followed.to(), shared);
+  }
+
+  /// The live hosts that share their settings.
+  private static List<Member> liveHosts(Cluster cluster) {
+    return ClusterSettings.hosts(cluster).keySet().stream().filter(Member::alive).toList();
+  }
+
+  private static Optional<Member> hostOf(List<DiskOwner> owners, List<Member> live) {
+    return DiskOwner.deciding(owners)
+        .flatMap(
+            owner -> live.stream().filter(host -> host.id().equals(owner.host().id())).findAny());
+  }
+
+  private static List<DiskOwner> owners(OperationContext context, List<String> disks) {
+    Owners owners = Owners.of(context.varve());
+    return disks.stream()
+        .flatMap(disk -> Stream.ofNullable(owners.of(DiskAddress.parseDisk(disk))))
+        .toList();
+  }
+
+  /// True on exactly one host: that of the disks if it is up, or else the first one that is.
+  static boolean isResponsible(OperationContext context, Cluster cluster, List<String> disks) {
+    return isResponsible(cluster, owners(context, disks));
+  }
+
+  private static boolean isResponsible(Cluster cluster, List<DiskOwner> owners) {
+    List<Member> live = liveHosts(cluster);
+    return hostOf(owners, live)
+        .or(() -> live.stream().findFirst())
+        .map(host -> host.id().equals(cluster.hostId()))
+        .orElse(true);
+  }
+
+  /// True if this host runs a scheduled boot test.
+  public static boolean testsBoot(OperationContext context, Verifications.Spec test) {
     Cluster cluster = context.cluster().orElse(null);
-    if (cluster == null
-        || followed.disks().isEmpty()
-        || !sharedPools(context)
-            .containsAll(followed.disks().stream().map(Addresses::pool).toList())) {
+    if (cluster == null) {
       return true;
     }
-    String key = "replications/" + Sha256.hex(followed.what() + "\n" + followed.to());
-    String self = cluster.hostId().toString();
-    ClusterStore store = cluster.store();
-    return store.compareAndSet(key, ClusterStore.ABSENT, self, ClusterStore.Lifetime.LEASE)
-        || store.get(key).filter(entry -> entry.value().equals(self)).isPresent();
+    List<String> own = EngineViews.of(context.varve()).poolsOfVm(test.vm());
+    List<String> pools = test.pool() == null ? own : List.of(test.pool());
+    return pools.isEmpty()
+        || !sharedPools(context).containsAll(pools)
+        || isResponsible(
+            cluster,
+            own.containsAll(pools) ? Owners.of(context.varve()).ofVm(test.vm()) : List.of());
+  }
+
+  /// Runs the hooks of a snapshot on the host of its disks. Empty if this host has to run them:
+  /// there is no other host, or that is down or has an earlier release.
+  public static Optional<HookResults> runHooks(OperationContext context, RunHooks request) {
+    Cluster cluster = context.cluster().orElse(null);
+    List<DiskOwner> owners = cluster == null ? List.of() : owners(context, request.disks());
+    if (cluster == null
+        || owners.stream().allMatch(owner -> owner.host().id().equals(cluster.hostId()))) {
+      return Optional.empty();
+    }
+    // A hook for a running VM would act on the wrong host.
+    DiskOwner.deciding(owners)
+        .ifPresent(owner -> OwnerHosts.reachable(cluster.view().requireQuorum(), owner));
+    return hostOf(owners, liveHosts(cluster))
+        .filter(host -> !host.id().equals(cluster.hostId()))
+        .map(host -> {
+          HookResults results =
+              new PeerCalls(cluster).call(host, SharingOperations.RUN_HOOKS, request);
+          return new HookResults(
+              results.failures().stream().map(text -> "on " + host.name() + ", " + text).toList(),
+              results.required());
+        });
   }
 }

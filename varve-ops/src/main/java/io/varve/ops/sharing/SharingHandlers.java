@@ -25,6 +25,7 @@ import io.varve.engine.shared.StoreContract;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.hook.SnapshotHooks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,6 +52,8 @@ public final class SharingHandlers {
     handlers.add(SharingOperations.PROBE, SharingHandlers::probe);
     handlers.add(SharingOperations.SNAPSHOT, SharingHandlers::snapshot);
     handlers.add(SharingOperations.READERS, SharingHandlers::readers);
+    handlers.add(SharingOperations.SYNC_SETTINGS, ClusterSettings::answer);
+    handlers.add(SharingOperations.RUN_HOOKS, SnapshotHooks::runHere);
   }
 
   public static List<OwnedDisk> owners(OperationContext context) {

@@ -102,7 +102,7 @@ public final class LibvirtWarnings {
     return warnings;
   }
 
-  private static boolean covers(ScheduleSubject subject, String vm, String disk) {
+  static boolean covers(ScheduleSubject subject, String vm, String disk) {
     return subject
         .name()
         .equals(

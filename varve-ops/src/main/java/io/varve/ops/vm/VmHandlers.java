@@ -108,8 +108,9 @@ public final class VmHandlers {
 
   private static Vm add(AddVm request, OperationContext context) {
     String address = VmAddresses.parse(request.address());
-    return VmResults.of(
-        audited(context.varve().vms().add(request.name(), address), context), context.varve());
+    VmView vm = audited(context.varve().vms().add(request.name(), address), context);
+    MigrationWarnings.warn(context, vm);
+    return VmResults.of(vm, context.varve());
   }
 
   private static Vm rename(RenameVm request, OperationContext context) throws IOException {

@@ -10,6 +10,7 @@ import io.varve.api.cluster.RebuildCluster;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
+import io.varve.ops.failover.VmRecords;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.system.SystemHandlers;
 import io.varve.ops.token.ClusterTokens;
@@ -173,6 +174,8 @@ final class Founding {
             String key = ClusterTokens.PREFIX + name;
             values.put(key, seal.seal(key, json));
           });
+      VmRecords.savedEntries(context.home(), context::warn)
+          .forEach((key, json) -> values.put(key, seal.seal(key, json)));
       // This host comes last: until then it does not replace its files with etcd's content.
       for (HostRecord host : hosts.reversed()) {
         if (!host.id().equals(config.host())) {

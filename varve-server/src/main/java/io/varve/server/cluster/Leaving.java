@@ -15,6 +15,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.sharing.SettingsMirror;
 import io.varve.ops.token.TokenStore;
 import io.varve.server.etcd.EtcdKeys;
 import java.io.IOException;
@@ -53,6 +54,7 @@ final class Leaving {
     if (!last && !witness) {
       // Nothing would tell this host of their revocation.
       new TokenStore(context.home()).replaceAll(Map.of());
+      SettingsMirror.deleteCopies(context.home());
     }
     membership.forget();
     return new FormerMember(name);

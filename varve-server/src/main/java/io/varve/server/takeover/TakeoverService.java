@@ -21,6 +21,7 @@ import io.varve.ops.cluster.Cluster;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.failover.VmRecords;
+import io.varve.ops.sharing.ClusterSettings;
 import io.varve.server.runtime.PeriodicTasks;
 import io.varve.server.runtime.ServerLog;
 import java.io.Closeable;
@@ -122,7 +123,14 @@ public final class TakeoverService {
         "cluster-events",
         STATUS,
         round -> events.deliver(cluster.hostId(), context(round::fail)).forEach(round::fail));
+    tasks.start(
+        "cluster-settings",
+        REPORT,
+        round ->
+            ClusterSettings.synchronize(context(log::warning), cluster)
+                .forEach(problem -> round.fail(problem.detail())));
     VmRecords vms = new VmRecords(cluster.store());
+    tasks.start("vm-record-copy", REPORT, _ -> vms.saveCopy(context(log::warning).home()));
     tasks.start(
         "vm-reconcile",
         RECONCILE,

@@ -30,6 +30,7 @@ import io.varve.api.migration.EndMaintenance;
 import io.varve.api.migration.MigrateVm;
 import io.varve.api.migration.MigrationOperations;
 import io.varve.api.migration.ShowMaintenancePlan;
+import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.StopVm;
 import io.varve.api.vm.VmOperations;
@@ -100,7 +101,7 @@ class VmRecordsIT {
     }
   }
 
-  private static String contents(Path file) {
+  static String contents(Path file) {
     try {
       return Files.exists(file) ? Files.readString(file) : "";
     } catch (IOException e) {
@@ -286,6 +287,25 @@ class VmRecordsIT {
 
     assertThat(bed.libvirt(3).virsh("dumpxml", "idle").ok().out())
         .contains(bed.host(3).varve().disks().path(DiskAddress.parse("p/idle")).toString());
+    bed.host(2).start();
+    ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
+  }
+
+  @Test
+  @Order(7)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void aVmThatIsOffIsRevertedWhileItsHostIsDown() throws IOException {
+    bed.host(3).call(MigrationOperations.MIGRATE, new MigrateVm("idle", "h2"));
+    ClusterBed.await("h3 removes its copy", () -> !bed.domains(3, "--all").contains("idle"));
+    DiskAddress disk = DiskAddress.parse("p/idle");
+    Path before = bed.host(3).varve().disks().path(disk);
+    bed.stop(2);
+
+    bed.host(3).command(VmOperations.REVERT, new RevertVm("idle", "s", false, null, false));
+
+    Path after = bed.host(3).varve().disks().path(disk);
+    assertThat(after).isNotEqualTo(before);
+    assertThat(bed.query(3, "dumpxml", "idle")).contains(after.toString());
     bed.host(2).start();
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
   }

@@ -31,7 +31,7 @@ class RolesTest extends ApiTest {
           adoptVm releaseVm serveVm setDisk protectVm unprotectVm listDomains
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
-          relayRequest
+          relayRequest syncClusterSettings runSnapshotHooks
           sharePool unsharePool joinSharedPool probeSharedStore snapshotAtOwner findLayerReaders
           importDisk keepUp listOpenDisks listTokens orderOpenDisks previewApply registerDisk
           removeHost removeVm removeWitness rescanFolder rescanPool revokeToken setPool setProfile

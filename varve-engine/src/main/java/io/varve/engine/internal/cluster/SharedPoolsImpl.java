@@ -15,8 +15,10 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.host.MountHazard;
+import io.varve.engine.internal.host.NetworkMount;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.metadata.HostRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -75,6 +77,11 @@ public final class SharedPoolsImpl implements SharedPools {
   }
 
   @Override
+  public Subject subjectOf(String folder, String name, String text) {
+    return Problems.guard(() -> new SettingSubjects(context).of(folder, name, text));
+  }
+
+  @Override
   public @Nullable VarveException unavailable(String pool) {
     return Problems.guard(
             () -> Optional.ofNullable(context.rows().unavailable(resolver.pool(pool))))
@@ -87,6 +94,18 @@ public final class SharedPoolsImpl implements SharedPools {
         .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
         .flatMap(pool -> Stream.ofNullable(context.rows().unavailable(new PoolSite(pool))))
         .toList();
+  }
+
+  @Override
+  public boolean hasUncoordinatedHosts(String pool) {
+    return Problems.guard(() -> {
+      PoolSite site = resolver.pool(pool);
+      UUID id = site.row().id();
+      return site.virtual()
+          && context.read(tx -> ClusterRow.of(tx, id)).isEmpty()
+          && (context.read(tx -> HostRow.ROWS.in(tx, id).list()).size() > 1
+              || NetworkMount.contains(site.root()));
+    });
   }
 
   private static SharedPool view(PoolRow pool, ClusterRow row) {

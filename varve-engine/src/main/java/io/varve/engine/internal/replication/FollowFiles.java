@@ -102,7 +102,8 @@ public final class FollowFiles {
     return all;
   }
 
-  private static Follow decode(String text) {
+  /// @throws IllegalArgumentException if the text is damaged
+  public static Follow decode(String text) {
     Args args = Args.decode(text);
     return new Follow(
         args.text("subject"),

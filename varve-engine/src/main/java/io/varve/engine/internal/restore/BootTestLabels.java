@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Keeps the boot tests of a registered VM with its id. Those of a replica have only a name.
 public final class BootTestLabels {
-  static final String VM_ID = "vm-id";
+  public static final String VM_ID = "vm-id";
 
   private final Context context;
   private final VmCatalog vms;

@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import org.jspecify.annotations.Nullable;
@@ -248,7 +249,8 @@ public final class VerificationsImpl implements Verifications {
   }
 
   @Override
-  public void runDue(@Nullable String pool, Backups backups, Consumer<UpkeepEvent> events) {
+  public void runDue(
+      @Nullable String pool, Predicate<Spec> here, Backups backups, Consumer<UpkeepEvent> events) {
     Instant now = Instant.ofEpochMilli(context.now());
     ZoneId zone = ZoneId.systemDefault();
     Problems.guard(() -> {
@@ -270,7 +272,8 @@ public final class VerificationsImpl implements Verifications {
     for (Schedule schedule : schedules()) {
       Instant last = schedule.last();
       Cadence every = schedule.every();
-      if (last == null || !every.begin(last, zone).equals(every.begin(now, zone))) {
+      if ((last == null || !every.begin(last, zone).equals(every.begin(now, zone)))
+          && here.test(schedule.spec())) {
         Problems.guard(() -> {
           run(schedule, pool, now, backups, events);
           return true;

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.cluster;
+
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.replication.FollowFiles;
+import io.varve.engine.internal.restore.BootTestLabels;
+import io.varve.engine.shared.SharedPools.Subject;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/// Implements [io.varve.engine.shared.SharedPools#subjectOf].
+final class SettingSubjects {
+  private static final Subject UNKNOWN = new Subject(List.of(), false, null);
+
+  private final Context context;
+  private final VmCatalog vms;
+
+  SettingSubjects(Context context) {
+    this.context = context;
+    this.vms = new VmCatalog(context);
+  }
+
+  Subject of(String folder, String name, String text) throws IOException {
+    try {
+      return switch (folder) {
+        case "follows" -> of(FollowFiles.decode(text));
+        case "verify" -> ofBootTest(Args.decode(text));
+        default -> new Subject(poolsOfVm(UUID.fromString(name)), true, null);
+      };
+    } catch (IllegalArgumentException | IllegalStateException _) {
+      // Upkeep reports damaged files.
+      return UNKNOWN;
+    }
+  }
+
+  private Subject of(FollowFiles.Follow follow) throws IOException {
+    String to = follow.destination();
+    UUID disk = follow.disk();
+    if (follow.vm() != null) {
+      return new Subject(poolsOfVm(follow.vm()), true, to);
+    }
+    if (disk != null) {
+      Optional<PoolRow> pool =
+          context.read(tx -> tx.disk(disk).flatMap(row -> tx.pool(row.pool())));
+      return new Subject(pool.map(PoolRow::name).stream().toList(), true, to);
+    }
+    // Upkeep adds the ID to an earlier release's file for a VM or a disk.
+    return follow.subject().startsWith("pool:")
+        ? new Subject(List.of(follow.subject().substring("pool:".length())), false, to)
+        : UNKNOWN;
+  }
+
+  private Subject ofBootTest(Args test) throws IOException {
+    UUID vm = test.idOrNull(BootTestLabels.VM_ID);
+    return vm != null
+        ? new Subject(poolsOfVm(vm), true, null)
+        : new Subject(Stream.ofNullable(test.textOrNull("pool")).toList(), false, null);
+  }
+
+  private List<String> poolsOfVm(UUID id) throws IOException {
+    String name = vms.listedName(id).orElse(null);
+    return name == null ? List.of() : vms.pools(name);
+  }
+}
