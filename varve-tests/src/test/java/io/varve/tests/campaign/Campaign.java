@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.Seed;
 import io.varve.testkit.ThreeHosts;
-import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,6 +15,7 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -38,7 +38,19 @@ final class Campaign {
     FROZEN_SERVER,
     /// A server is killed and restarted, while its writers wait.
     KILLED_SERVER,
-    KILLED_HOST
+    KILLED_HOST,
+    // The rest need the guest, and are caused by [Outages].
+    RESTARTED_SERVER,
+    /// A host shuts down in order, and boots again.
+    RESTARTED_HOST,
+    POWER_CUT,
+    /// The acting host of a takeover loses its power.
+    SECOND_FAILURE,
+    DEAD_ETCD,
+    /// The guest crashes while its libvirtd is down.
+    FAILING_LIBVIRT,
+    /// Ceph evicts a host for a limited time, and the host returns after that.
+    LATE_RETURN
   }
 
   private static final List<String> DISKS = List.of("a", "b", "c");
@@ -72,11 +84,12 @@ final class Campaign {
   void run(Duration duration) throws IOException {
     Inspection inspection = new Inspection(hosts, DISKS, images);
     Deque<Fault> round = shuffledFaults();
+    int kinds = round.size();
     int faults = 0;
     try {
       start();
       long end = System.nanoTime() + duration.toNanos();
-      for (; faults < Fault.values().length || System.nanoTime() - end < 0; faults++) {
+      for (; faults < kinds || System.nanoTime() - end < 0; faults++) {
         if (round.isEmpty()) {
           checkImages(inspection);
           round = shuffledFaults();
@@ -92,6 +105,8 @@ final class Campaign {
       workload.stop(workload.writer());
     }
     if (guest != null) {
+      guest.requireExactlyOne();
+      guest.requireCurrentReplica(pick(Hosts.except(1)));
       guest.stop();
     }
     inspection.checkAll();
@@ -100,6 +115,11 @@ final class Campaign {
 
   private Deque<Fault> shuffledFaults() {
     List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
+    String only = System.getProperty("varve.faults", "");
+    faults.removeIf(fault ->
+        (guest == null && fault.compareTo(Fault.KILLED_HOST) > 0)
+            || (fault == Fault.LATE_RETURN && hosts.store != ThreeHosts.Store.CEPH)
+            || !(only.isEmpty() || List.of(only.split(",")).contains(fault.name())));
     Collections.shuffle(faults, random);
     return new ArrayDeque<>(faults);
   }
@@ -144,6 +164,7 @@ final class Campaign {
     measure(workloads.getLast(), Integer.getInteger("varve.samples", 0));
     if (guest != null) {
       guest.start();
+      guest.protect();
     }
     for (int host : Hosts.ALL) {
       hosts.awaitTakeoverMode(host, "manual");
@@ -173,7 +194,7 @@ final class Campaign {
     }
     if (guest != null) {
       guest.awaitWriting(guest.host());
-      guest.awaitOnlyCopy();
+      guest.requireExactlyOne();
       guest.snapshot(pick(Hosts.ALL));
     }
   }
@@ -190,9 +211,19 @@ final class Campaign {
       case BROKEN_LINK -> breakLink(victim, other);
       case LOST_MAJORITY -> loseMajority(workload, other);
       case KILLED_SERVER -> killServer(workload, other);
-      case DISCONNECTED, CUT_FROM_PEERS, FROZEN_SERVER, KILLED_HOST ->
+      case DISCONNECTED, CUT_FROM_PEERS, FROZEN_SERVER, KILLED_HOST, LATE_RETURN ->
           failOver(fault, victim, other);
+      case RESTARTED_SERVER -> outages().restartServer(victim);
+      case RESTARTED_HOST -> outages().restartHost();
+      case POWER_CUT -> outages().cutPower();
+      case SECOND_FAILURE -> outages().failDuringTakeover(workload, other);
+      case DEAD_ETCD -> outages().damageEtcd(victim, other);
+      case FAILING_LIBVIRT -> outages().crashWithoutLibvirt();
     }
+  }
+
+  private Outages outages() {
+    return new Outages(hosts, workloads, Objects.requireNonNull(guest));
   }
 
   private void migrate(Workload workload, int target) throws IOException {
@@ -255,12 +286,12 @@ final class Campaign {
     inject(fault, victim);
     if (!ceph && (fault == Fault.CUT_FROM_PEERS || fault == Fault.FROZEN_SERVER)) {
       // GlusterFS has no eviction, so the host keeps its locks and its disks.
-      assertThat(takeOver(victim, other, "{'waitSeconds':2}").out())
+      assertThat(hosts.takeOver(victim, other, "{'waitSeconds':2}").out())
           .contains("takeover-incomplete");
       undo(fault, victim);
       return;
     }
-    takeOver(victim, other, "{'restart':true}").ok();
+    hosts.takeOver(victim, other, "{'restart':true}").ok();
     for (Workload workload : affected) {
       workload.open(other);
     }
@@ -268,6 +299,9 @@ final class Campaign {
     for (Workload workload : affected) {
       workload.register();
       workload.resume();
+    }
+    if (fault == Fault.LATE_RETURN) {
+      outages().outlastBlock(victim);
     }
     undo(fault, victim);
     if (ceph && fault != Fault.KILLED_HOST) {
@@ -285,11 +319,6 @@ final class Campaign {
     }
   }
 
-  private ToolRun takeOver(int victim, int by, String body) throws IOException {
-    hosts.await("the lease of h" + victim + " to expire", () -> hosts.isDown(victim, by));
-    return hosts.patiently(() -> hosts.api(by, "POST", "/hosts/h" + victim + "/takeover", body));
-  }
-
   private void inject(Fault fault, int victim) throws IOException {
     switch (fault) {
       case KILLED_HOST -> hosts.bed.kill(victim);
@@ -299,6 +328,7 @@ final class Campaign {
           hosts.bed.block(victim, peer);
         }
       }
+      case LATE_RETURN -> outages().evictBriefly(victim);
       default -> hosts.bed.disconnect(victim);
     }
   }

@@ -3,11 +3,11 @@ package io.varve.tests.campaign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -38,11 +38,12 @@ class ClusterOutagesIT {
             .patiently(() -> hosts.api(1, "PUT", "/pools/main/settings", "{'takeoverDelay':3600}"))
             .ok();
         guest.define(1);
-        addDisk(1, Guest.VM);
+        Guest.addDisk(hosts, 1, Guest.VM);
         hosts.post(2, "/vms/shop/start", "{}");
         hosts.patiently(() -> hosts.api(3, "PUT", "/vms/shop/settings", "{'restart':'on'}")).ok();
         guest.awaitWriting(1);
-        cutAllPower(guest);
+        new Outages(hosts, List.of(), guest).cutPower();
+        guest.awaitOnlyCopy();
         guest.stop();
         takeOverFirmware();
         run(3, "varve doctor main --deep");
@@ -54,32 +55,6 @@ class ClusterOutagesIT {
 
   private String run(int host, String command) throws IOException {
     return hosts.patiently(() -> hosts.shell(host, command)).ok().out();
-  }
-
-  private void addDisk(int host, String vm) throws IOException {
-    hosts.post(host, "/pools/main/disks", "{'name':'%s','size':'32M'}".formatted(vm));
-    String file = hosts.read(host, "/pools/main/disks/" + vm).path("file").asString();
-    run(
-        host,
-        "virsh attach-disk %s %s vda --subdriver qcow2 --cache none --config".formatted(vm, file));
-    hosts.post(host, "/vms", "{'name':'%s','address':'libvirt:%1$s'}".formatted(vm));
-  }
-
-  private void cutAllPower(Guest guest) throws IOException {
-    for (int host : Hosts.ALL) {
-      hosts.bed.kill(host);
-    }
-    long durable = guest.forgetConsole();
-    for (int host : Hosts.ALL) {
-      // Ceph would do this by itself after five minutes.
-      String filter = "client_metadata.hostname=h" + host;
-      hosts.bed.run(ThreeHosts.STORE, "ceph", "tell", "mds.pool:0", "client", "evict", filter).ok();
-    }
-    for (int host : Hosts.ALL) {
-      hosts.boot(host);
-    }
-    guest.requireRebooted(durable);
-    guest.awaitOnlyCopy();
   }
 
   private void takeOverFirmware() throws IOException {
@@ -100,7 +75,7 @@ class ClusterOutagesIT {
             .formatted(DOMAIN, VARIABLES));
     // With an existing directory, libvirt does not manufacture the TPM, which needs a CA.
     run(2, "mkdir -p " + TPM + " && virsh define secure.xml");
-    addDisk(2, "secure");
+    Guest.addDisk(hosts, 2, "secure");
     run(2, "virsh start --paused secure");
     run(2, "printf '%s' >%s/tpm2-99.mark".formatted(MARK, TPM));
     run(2, "printf '%s' | dd of=%s bs=1 seek=50000 conv=notrunc".formatted(MARK, VARIABLES));
@@ -119,8 +94,7 @@ class ClusterOutagesIT {
         () -> hosts.get(3, "/hosts/h2/takeover").at("/vms/0/host").asString("").equals("h3"));
 
     for (int host : Hosts.except(2)) {
-      assertThat(hosts.bed.signal(host, "libvirtd", "TERM")).isTrue();
-      hosts.await("libvirtd to exit", () -> !hosts.bed.signal(host, "libvirtd", "0"));
+      hosts.stop(host, "libvirtd");
     }
     hosts.bed.kill(2);
     hosts.await("the lease to expire", () -> hosts.isDown(2, 3));

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
+import tools.jackson.databind.JsonNode;
 
 /// The guide's libvirt domain. QEMU opens its qcow2 file, and the guest writes numbered blocks with
 /// checksums and reports each one that is durable.
@@ -23,6 +24,9 @@ final class Guest {
   private final Hosts hosts;
   private int host;
   private int snapshots;
+
+  /// The last write of a guest that was lost; -1 while it runs.
+  private long lostAt = -1;
 
   Guest(Hosts hosts) {
     this.hosts = hosts;
@@ -120,18 +124,71 @@ final class Guest {
     awaitWriting(on);
   }
 
-  /// Call it while the guest's host is off. Returns the last write that the guest has reported.
-  long forgetConsole() throws IOException {
-    long durable = lastNumber(host, "wrote");
-    Files.delete(console(host));
-    return durable;
+  /// Call it when no QEMU runs on a host. If the guest ran there, [#requireRebooted] must follow.
+  void lose(int on) throws IOException {
+    if (on == host || Files.exists(console(on))) {
+      lostAt = Math.max(lostAt, lastNumber(on, "wrote"));
+      Files.deleteIfExists(console(on));
+    }
   }
 
-  /// The guest must boot on the same host, and find the write of [#forgetConsole].
-  void requireRebooted(long durable) throws IOException {
-    hosts.await("the guest to boot again", () -> lastNumber(host, "writing after") >= 0);
-    assertThat(lastNumber(host, "writing after")).isGreaterThanOrEqualTo(durable).isPositive();
+  /// A guest that was lost must boot on some host, and find every write that it had reported.
+  void requireRebooted() throws IOException {
+    if (lostAt < 0) {
+      return;
+    }
+    hosts.await(
+        "the guest to boot again",
+        () -> {
+          for (int each : Hosts.ALL) {
+            if (lastNumber(each, "writing after") >= 0) {
+              host = each;
+              return true;
+            }
+          }
+          return false;
+        });
+    assertThat(lastNumber(host, "writing after")).isGreaterThanOrEqualTo(lostAt).isPositive();
+    lostAt = -1;
     awaitWriting(host);
+  }
+
+  /// The cluster must report the guest where it runs, and no other host may have it.
+  void requireExactlyOne() throws IOException {
+    awaitWriting(host);
+    awaitOnlyCopy();
+    hosts.await(
+        "the record of the guest",
+        () -> {
+          JsonNode vm = hosts.get(host, "/cluster/vms").path(0);
+          return vm.path("running").asBoolean(false)
+              && vm.path("host").asString().equals("h" + host)
+              && !vm.hasNonNull("problem");
+        });
+  }
+
+  /// Sets up its restarts, and its replication on h1 alone.
+  void protect() throws IOException {
+    hosts.patiently(() -> hosts.api(1, "PUT", "/vms/shop/settings", "{'restart':'on'}")).ok();
+    hosts.patiently(() -> hosts.shell(1, "varve pool create vault /mnt/pool/vault --shared")).ok();
+    hosts.patiently(() -> hosts.shell(1, "varve replica send vm:shop vault --follow")).ok();
+  }
+
+  /// After one upkeep, the replica must have every write that the guest had reported.
+  void requireCurrentReplica(int via) throws IOException {
+    long durable = lastNumber(host, "wrote");
+    hosts.patiently(() -> hosts.shell(via, "varve upkeep")).ok();
+    requireWrites(
+        via, hosts.read(via, "/pools/vault/disks/" + VM).path("file").asString(), durable);
+  }
+
+  /// Creates a disk for a domain that has none, and registers the VM.
+  static void addDisk(Hosts hosts, int host, String vm) throws IOException {
+    hosts.post(host, "/pools/main/disks", "{'name':'%s','size':'32M'}".formatted(vm));
+    String file = hosts.read(host, "/pools/main/disks/" + vm).path("file").asString();
+    String attach = "virsh attach-disk %s %s vda --subdriver qcow2 --cache none --config";
+    hosts.shell(host, attach.formatted(vm, file)).ok();
+    hosts.post(host, "/vms", "{'name':'%s','address':'libvirt:%1$s'}".formatted(vm));
   }
 
   /// Waits until no other host has a domain.

@@ -7,6 +7,7 @@ import io.varve.testkit.ThreeHosts;
 import io.varve.tests.Checkout;
 import io.varve.tests.cli.GuidePage;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -132,7 +133,11 @@ final class GuideRun {
         () -> hosts.get(victim, plan).at("/pools/0/delaySeconds").asInt(0) == 3);
     long start = System.nanoTime();
     hosts.bed.kill(victim);
+    int observer = Hosts.except(victim).getFirst();
+    hosts.await("the lease to expire", () -> hosts.isDown(victim, observer));
+    long due = System.nanoTime() + Duration.ofSeconds(3).toNanos();
     int taker = guest.awaitTaker();
+    hosts.timings.addSince("from the end of the takeover delay until QEMU starts", due);
     hosts.timings.addSince("until QEMU starts elsewhere, by automatic takeover", start);
     hosts
         .patiently(() -> hosts.api(taker, "PUT", "/pools/main/settings", "{'takeover':'manual'}"))

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -8,12 +10,16 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -40,6 +46,7 @@ final class Hosts implements Closeable {
   final History history = new History();
   final Timings timings = new Timings();
   final Path folder;
+  private final Map<Integer, String> programs = new ConcurrentHashMap<>();
   private boolean libvirt;
 
   Hosts(Path folder, Duration lifetime) throws IOException {
@@ -56,7 +63,8 @@ final class Hosts implements Closeable {
     String script = "exec 2>&1; varve() { COLUMNS=100 \"$0\" \"$@\"; }; cd \"$1\"; " + command;
     history.note("h%d$ %s".formatted(host, command));
     ToolRun run =
-        ToolRun.of(bed.command(host, "bash", "-c", script, VARVE, folder.toString()), PATIENCE);
+        ToolRun.of(
+            bed.command(host, "bash", "-c", script, program(host), folder.toString()), PATIENCE);
     history.note("h%d: exit %d: %s%n%s".formatted(host, run.exit(), command, run.out().strip()));
     return run;
   }
@@ -153,7 +161,35 @@ final class Hosts implements Closeable {
   }
 
   void startServer(int host) throws IOException {
-    bed.spawn(host, SERVER, VARVE, "serve", "--listen", "/run/varve");
+    String path = "PATH=" + folder.resolve("bin") + ":" + System.getenv("PATH");
+    bed.spawn(host, SERVER, "env", path, program(host), "serve", "--listen", "/run/varve");
+  }
+
+  /// Stops a command of [ThreeHosts#spawn] in order.
+  void stop(int host, String name) throws IOException {
+    assertThat(bed.signal(host, name, "TERM")).isTrue();
+    await(name + " to exit", () -> !bed.signal(host, name, "0"));
+  }
+
+  /// Selects the release of a host's commands, and of its next server.
+  ///
+  /// @param installation null for the one under test
+  void install(int host, @Nullable String installation) {
+    programs.compute(host, (_, _) -> installation == null ? null : installation + "/bin/varve");
+  }
+
+  private String program(int host) {
+    return programs.getOrDefault(host, VARVE);
+  }
+
+  /// Makes `systemctl is-system-running` print `stopping` for a host's server, until its next boot.
+  void beginShutdown(int host) throws IOException {
+    Path systemctl = Files.createDirectories(folder.resolve("bin")).resolve("systemctl");
+    if (Files.notExists(systemctl)) {
+      Files.writeString(systemctl, "#!/bin/sh\ntest -e /run/stopping && echo stopping\n");
+      Files.setPosixFilePermissions(systemctl, PosixFilePermissions.fromString("rwx------"));
+    }
+    bed.run(host, "touch", "/run/stopping").ok();
   }
 
   void awaitServer(int host) throws IOException {
@@ -181,6 +217,12 @@ final class Hosts implements Closeable {
     JsonNode status = get(seenBy, "/cluster");
     return status.path("quorum").asBoolean(false)
         && !status.path("members").path(host - 1).path("alive").asBoolean();
+  }
+
+  /// Waits for the end of a host's lease, and requests its takeover.
+  ToolRun takeOver(int victim, int by, String body) throws IOException {
+    await("the lease of h" + victim + " to expire", () -> isDown(victim, by));
+    return patiently(() -> api(by, "POST", "/hosts/h" + victim + "/takeover", body));
   }
 
   /// Waits until a host has told the others the pool's takeover setting.
