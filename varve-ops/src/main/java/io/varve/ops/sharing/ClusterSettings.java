@@ -43,7 +43,7 @@ public final class ClusterSettings {
   private static final String HOSTS = "settings-host/";
 
   /// The IDs of the operations that change settings, and whether they may add a need. The servers
-  /// notice other changes within seconds.
+  /// notice other changes within a minute.
   private static final Map<String, Boolean> CHANGES =
       Map.of(
           "setHook", true,
@@ -64,10 +64,12 @@ public final class ClusterSettings {
 
   private ClusterSettings() {}
 
-  /// The periodic task of a server.
-  public static List<Problem> synchronize(OperationContext context, Cluster cluster)
+  /// The periodic task of a server. Returns the settings that were left alone.
+  ///
+  /// @param adopt also share the files that the cluster does not have yet
+  public static List<Problem> synchronize(OperationContext context, Cluster cluster, boolean adopt)
       throws IOException {
-    List<Problem> result = SettingsMirror.synchronize(context, cluster);
+    List<Problem> result = SettingsMirror.synchronize(context, cluster, adopt);
     if (cluster.store().get(HOSTS + cluster.hostId()).isEmpty()) {
       report(cluster, new OwnSettings(List.of()));
     }
@@ -132,7 +134,7 @@ public final class ClusterSettings {
 
   static SyncedSettings answer(SyncSettings request, OperationContext context) throws IOException {
     Cluster cluster = PoolDirectory.requireCluster(context);
-    List<Problem> problems = new ArrayList<>(synchronize(context, cluster));
+    List<Problem> problems = new ArrayList<>(synchronize(context, cluster, true));
     if (request.check()) {
       problems.addAll(missingPrograms(context));
       Set<String> shared = SharedUpkeep.sharedPools(context);
@@ -201,8 +203,8 @@ public final class ClusterSettings {
       if (context.caller().pools().isEmpty()) {
         reportOwn(context, cluster);
       }
-    } catch (ApiException e) {
-      context.warn("the other hosts do not have this change yet: " + e.problem().detail());
+    } catch (ApiException | VarveException e) {
+      context.warn("the other hosts may not have this change yet: " + Problems.of(e).detail());
     }
     return result;
   }

@@ -42,6 +42,10 @@ public final class ReplicationClaims implements AutoCloseable {
     }
     Optional<Problem> obstacle =
         obstacles.computeIfAbsent(followed.to(), to -> ClusterSettings.obstacle(context, to));
+    if (obstacle.isPresent()) {
+      // An upkeep that was killed has left it.
+      ownClaim(cluster, followed).ifPresent(held::add);
+    }
     // Only one host records it, so that a spare host's missing key does not fail the replica.
     if (obstacle.isPresent() && SharedUpkeep.isResponsible(context, cluster, followed.disks())) {
       for (String disk : followed.disks()) {
@@ -61,17 +65,26 @@ public final class ReplicationClaims implements AutoCloseable {
         || !shared.containsAll(followed.disks().stream().map(Addresses::pool).toList())) {
       return true;
     }
-    String key = "replications/" + Sha256.hex(followed.what() + "\n" + followed.to());
     String self = cluster.hostId().toString();
-    ClusterStore store = cluster.store();
-    store.compareAndSet(key, ClusterStore.ABSENT, self, ClusterStore.Lifetime.LEASE);
-    Optional<ClusterStore.Entry> claim = store.get(key).filter(each -> each.value().equals(self));
+    cluster
+        .store()
+        .compareAndSet(key(followed), ClusterStore.ABSENT, self, ClusterStore.Lifetime.LEASE);
+    Optional<ClusterStore.Entry> claim = ownClaim(cluster, followed);
     if (SharedUpkeep.isShared(followed, shared)) {
       // A pool of this host is another destination than one of that name elsewhere, so its claim
       // stays.
       claim.ifPresent(held::add);
     }
     return claim.isPresent();
+  }
+
+  private static String key(Copies.Followed followed) {
+    return "replications/" + Sha256.hex(followed.what() + "\n" + followed.to());
+  }
+
+  private static Optional<ClusterStore.Entry> ownClaim(Cluster cluster, Copies.Followed followed) {
+    String self = cluster.hostId().toString();
+    return cluster.store().get(key(followed)).filter(each -> each.value().equals(self));
   }
 
   /// The host that is down and alone could update a replica.

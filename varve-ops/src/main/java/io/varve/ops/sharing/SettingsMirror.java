@@ -48,20 +48,24 @@ public final class SettingsMirror {
   private final OperationContext context;
   private final ClusterStore store;
   private final Path home;
+  private final boolean adopt;
   private final List<Problem> problems = new ArrayList<>();
 
-  private SettingsMirror(OperationContext context, Cluster cluster) {
+  private SettingsMirror(OperationContext context, Cluster cluster, boolean adopt) {
     this.context = context;
     this.store = cluster.store();
     this.home = context.home();
+    this.adopt = adopt;
   }
 
   /// Returns the settings that were left alone.
   ///
+  /// @param adopt also look at the files that the cluster does not have, which lists all disks
   /// @throws ApiException `no-quorum`
-  static List<Problem> synchronize(OperationContext context, Cluster cluster) throws IOException {
+  static List<Problem> synchronize(OperationContext context, Cluster cluster, boolean adopt)
+      throws IOException {
     synchronized (LOCKS.computeIfAbsent(context.home(), _ -> new Object())) {
-      return new SettingsMirror(context, cluster).run();
+      return new SettingsMirror(context, cluster, adopt).run();
     }
   }
 
@@ -114,6 +118,9 @@ public final class SettingsMirror {
     String file = read(files, name);
     String base = read(synced, name);
     String remote = entry == null ? NONE : entry.value();
+    if (!adopt && base.isEmpty() && remote.isEmpty()) {
+      return;
+    }
     String local = file.isEmpty() || isShared(folder, name, file, base) ? file : NONE;
     String result = remote;
     if (!local.equals(remote) && (entry == null || remote.equals(base))) {

@@ -94,9 +94,10 @@ public final class SharedUpkeep {
     List<String> pools = test.pool() == null ? own : List.of(test.pool());
     return pools.isEmpty()
         || !sharedPools(context).containsAll(pools)
-        || isResponsible(
-            cluster,
-            own.containsAll(pools) ? Owners.of(context.varve()).ofVm(test.vm()) : List.of());
+        || (cluster.view().hasQuorum()
+            && isResponsible(
+                cluster,
+                own.containsAll(pools) ? Owners.of(context.varve()).ofVm(test.vm()) : List.of()));
   }
 
   /// Runs the hooks of a snapshot on the host of its disks. Empty if this host has to run them:

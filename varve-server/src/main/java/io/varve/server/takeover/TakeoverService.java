@@ -40,6 +40,7 @@ public final class TakeoverService {
   private static final Duration RECONCILE = Duration.ofMillis(500);
   private static final Duration STATUS = Duration.ofSeconds(2);
   private static final Duration REPORT = Duration.ofSeconds(5);
+  private static final Duration ADOPTION = Duration.ofMinutes(1);
 
   private final Varve varve;
   private final Dispatcher dispatcher;
@@ -123,12 +124,8 @@ public final class TakeoverService {
         "cluster-events",
         STATUS,
         round -> events.deliver(cluster.hostId(), context(round::fail)).forEach(round::fail));
-    tasks.start(
-        "cluster-settings",
-        REPORT,
-        round ->
-            ClusterSettings.synchronize(context(log::warning), cluster)
-                .forEach(problem -> round.fail(problem.detail())));
+    tasks.start("cluster-settings", REPORT, round -> shareSettings(cluster, false, round));
+    tasks.start("new-settings", ADOPTION, round -> shareSettings(cluster, true, round));
     VmRecords vms = new VmRecords(cluster.store());
     tasks.start("vm-record-copy", REPORT, _ -> vms.saveCopy(context(log::warning).home()));
     tasks.start(
@@ -169,6 +166,12 @@ public final class TakeoverService {
     } catch (IOException e) {
       log.warning("cannot release a lock: " + e.getMessage());
     }
+  }
+
+  private void shareSettings(Cluster cluster, boolean adopt, PeriodicTasks.Round round)
+      throws IOException {
+    ClusterSettings.synchronize(context(log::warning), cluster, adopt)
+        .forEach(problem -> round.fail(problem.detail()));
   }
 
   private OperationContext context(Consumer<String> warnings) {

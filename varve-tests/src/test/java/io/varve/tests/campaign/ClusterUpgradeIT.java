@@ -40,6 +40,7 @@ class ClusterUpgradeIT {
         }
         guest.requireCurrentReplica(2);
         assertThat(hosts.bed.directory(guest.host()).resolve("home/ran")).exists();
+        emptyHostAsInTheGuide();
         guest.stop();
         run(2, "varve doctor main --deep");
       } catch (IOException | RuntimeException | AssertionError e) {
@@ -48,8 +49,18 @@ class ClusterUpgradeIT {
     }
   }
 
-  private void run(int host, String command) throws IOException {
-    hosts.patiently(() -> hosts.shell(host, command)).ok();
+  private String run(int host, String command) throws IOException {
+    return hosts.patiently(() -> hosts.shell(host, command)).ok().out();
+  }
+
+  private void emptyHostAsInTheGuide() throws IOException {
+    assertThat(run(1, "varve vm set shop --restart on --order 10")).contains("shop", "10");
+    assertThat(run(1, "varve host maintenance h3 --to h1 --dry-run")).contains("shop", "h1");
+    run(2, "varve host maintenance h3 --to h1");
+    guest.awaitWriting(1);
+    guest.requireExactlyOne();
+    assertThat(run(2, "varve cluster status")).contains("maintenance").containsPattern("shop +h1");
+    run(2, "varve host maintenance h3 --end");
   }
 
   private void startEarlierRelease() throws IOException {
