@@ -56,7 +56,7 @@ record Outages(Hosts hosts, List<Workload> workloads, Guest guest) {
     }
     for (int host : hosts.store == ThreeHosts.Store.CEPH ? victims : List.<Integer>of()) {
       // Ceph would do this by itself after five minutes.
-      hosts.bed.evict(host);
+      evict(host);
     }
     for (int host : victims) {
       hosts.boot(host);
@@ -171,7 +171,7 @@ record Outages(Hosts hosts, List<Workload> workloads, Guest guest) {
     String setting = ceph("config", "get", "mon", BLOCK_SETTING).strip();
     hosts.bed.disconnect(victim);
     ceph("config", "set", "mon", BLOCK_SETTING, SHORT_BLOCK_SECONDS);
-    hosts.bed.evict(victim);
+    evict(victim);
     ceph("osd", "blocklist", "add", CONTROL, SHORT_BLOCK_SECONDS);
     ceph("config", "set", "mon", BLOCK_SETTING, setting);
   }
@@ -187,6 +187,10 @@ record Outages(Hosts hosts, List<Workload> workloads, Guest guest) {
           return !ceph("osd", "blocklist", "ls").contains(CONTROL);
         });
     assertThat(ceph("osd", "blocklist", "ls")).contains("10.99.0." + victim + ":");
+  }
+
+  private void evict(int host) throws IOException {
+    ceph("tell", "mds.pool:0", "client", "evict", "client_metadata.hostname=h" + host);
   }
 
   private String ceph(String... arguments) throws IOException {
