@@ -30,7 +30,10 @@ class ClusterCampaignIT {
         GuideRun guide = new GuideRun(hosts, guest);
         guide.createCluster();
         boolean withGuest = !Boolean.getBoolean("varve.faults.only");
-        if (withGuest) {
+        if (withGuest && System.getProperty("varve.faults") != null) {
+          guest.define(1);
+          Guest.addDisk(hosts, 1, Guest.VM);
+        } else if (withGuest) {
           guide.runGuest();
         }
         new Campaign(hosts, seed, withGuest && duration.isPositive() ? guest : null).run(duration);

@@ -58,6 +58,7 @@ final class Guest {
         </domain>
         """
             .formatted(VM, QemuGuest.requireFolder()));
+    host = on;
     hosts.startLibvirt();
     hosts.shell(on, "virsh define " + VM + ".xml").ok();
   }
@@ -202,7 +203,7 @@ final class Guest {
 
   /// Undoes [#stop].
   void start() throws IOException {
-    Files.delete(console(host));
+    Files.deleteIfExists(console(host));
     hosts.shell(host, "virsh start " + VM).ok();
     awaitWriting(host);
   }

@@ -7,7 +7,9 @@ import io.varve.testkit.ThreeHosts;
 import io.varve.tests.Checkout;
 import io.varve.tests.cli.GuidePage;
 import java.io.IOException;
-import java.time.Duration;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -121,6 +123,17 @@ final class GuideRun {
     }
   }
 
+  private boolean isTakingOver(int victim) throws IOException {
+    for (int host : Hosts.except(victim)) {
+      Path log = hosts.bed.directory(host).resolve(Hosts.SERVER + ".log");
+      if (Files.readString(log, StandardCharsets.ISO_8859_1)
+          .contains("h" + victim + " has expired")) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /// Exactly one of the other hosts must restart the guest.
   private void killUnderAutomaticTakeover(int victim) throws IOException {
     // The guide keeps the default delay, which would only lengthen the test.
@@ -133,9 +146,9 @@ final class GuideRun {
         () -> hosts.get(victim, plan).at("/pools/0/delaySeconds").asInt(0) == 3);
     long start = System.nanoTime();
     hosts.bed.kill(victim);
-    int observer = Hosts.except(victim).getFirst();
-    hosts.await("the lease to expire", () -> hosts.isDown(victim, observer));
-    long due = System.nanoTime() + Duration.ofSeconds(3).toNanos();
+    hosts.await("the takeover to begin", () -> isTakingOver(victim));
+    hosts.timings.addSince("until an automatic takeover with a delay of 3 s begins", start);
+    long due = System.nanoTime();
     int taker = guest.awaitTaker();
     hosts.timings.addSince("from the end of the takeover delay until QEMU starts", due);
     hosts.timings.addSince("until QEMU starts elsewhere, by automatic takeover", start);

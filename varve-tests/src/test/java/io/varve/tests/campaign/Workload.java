@@ -4,6 +4,7 @@ package io.varve.tests.campaign;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,11 +27,14 @@ final class Workload {
     return Objects.requireNonNull(writer);
   }
 
-  /// Exports the disk on a host, and starts its first writer.
+  /// Exports the disk on a host, and starts a writer.
   void start(int host) throws IOException {
     hosts.post(host, "/exports", "{'disk':'main/" + disk + "'}");
     open(host);
-    register();
+    // A host that has rebooted still has the VM.
+    if (Files.notExists(hosts.bed.directory(host).resolve("home/vms/" + disk))) {
+      register();
+    }
     resume();
   }
 
