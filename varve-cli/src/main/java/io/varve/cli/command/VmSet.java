@@ -52,7 +52,12 @@ final class VmSet extends Action {
     session.answer(
         result,
         "vm %s: restart %s, order %d"
-            .formatted(result.name(), Enums.word(result.restart()), result.order()));
+            .formatted(
+                result.name(),
+                result.restart() == RestartSetting.POOL
+                    ? "only if its pools have --takeover restart"
+                    : Enums.word(result.restart()),
+                result.order()));
   }
 
   /// For `cluster status`.

@@ -4,6 +4,7 @@ package io.varve.engine.shared;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.VmFile;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -105,6 +106,18 @@ public interface Takeovers {
   /// Removes the definition and the registration of a VM from this host. Its rows in the pools, its
   /// UEFI variables and its TPM state stay.
   void abandon(String vm);
+
+  /// A VM as this host's hypervisor has it.
+  ///
+  /// @param firmware the digest that a [FirmwareCopy] of `files` has; null without files
+  record LocalCopy(String definition, List<VmFile> files, @Nullable String firmware) {}
+
+  /// Null if the VM has no definition here. It uses no pool.
+  @Nullable LocalCopy localCopy(String vm);
+
+  /// @throws io.varve.engine.BusyException if a process writes to a disk of the VM that no host
+  ///   owns
+  void requireUnused(PortableVm vm);
 
   /// Records in a shared pool that this host's server stops in an orderly way.
   ///

@@ -62,6 +62,11 @@ public final class ClusterEvents {
             ClusterHealth.cure(vm.name())));
   }
 
+  public void changesLeftBehind(String vm, String message) {
+    String cure = "Apply what you need on its new host, then delete that directory.";
+    publish(new Event(clock.instant(), "vmFailed", "VM " + vm, List.of(), message, cure));
+  }
+
   private void publish(Event event) {
     store.put(EVENTS + UUID.randomUUID(), ApiJson.compact(event), ClusterStore.Lifetime.PERMANENT);
   }

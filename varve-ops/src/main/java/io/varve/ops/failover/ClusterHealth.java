@@ -102,7 +102,7 @@ public final class ClusterHealth {
         .formatted(vm);
   }
 
-  /// Warns of each host whose running VMs would not fit on the others.
+  /// Warns of each host whose running VMs would not fit on the others, or cannot leave it.
   public static void warnOfCapacity(OperationContext context) {
     Cluster cluster = context.cluster().orElse(null);
     if (cluster != null && isHostWithQuorum(cluster, cluster.recentView())) {
@@ -121,6 +121,11 @@ public final class ClusterHealth {
       VmPlacement placement = new VmPlacement(view, statuses, vms);
       List<String> left = new ArrayList<>();
       for (VmRecord vm : VmPlacement.sorted(vms)) {
+        if (vm.host().equals(host.id()) && vm.run().wanted() && vm.obstacle() != null) {
+          warnings.add(
+              "if %s fails, no other host can run %s: %s"
+                  .formatted(host.name(), vm.name(), vm.obstacle()));
+        }
         if (vm.host().equals(host.id())
             && vm.run().wanted()
             && vm.obstacle() == null

@@ -126,11 +126,12 @@ public final class ClusterVms {
 
   /// Records that a VM which no host can act on should stay off. Returns false for any other VM.
   public static boolean stopStranded(OperationContext context, String vm) {
-    boolean stranded = VmMoves.stranded(context, vm).isPresent();
-    if (stranded) {
+    VmRecord stranded = VmMoves.stranded(context, vm).orElse(null);
+    if (stranded != null) {
+      VmMoves.requireUnused(context, stranded);
       recordPower(context, vm, false);
     }
-    return stranded;
+    return stranded != null;
   }
 
   /// What would lose its host if that left the cluster, one phrase each.

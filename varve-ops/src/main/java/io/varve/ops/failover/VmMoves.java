@@ -92,7 +92,25 @@ public final class VmMoves {
           "First run 'varve vm start %s' or 'varve vm stop %1$s'.".formatted(vm));
     }
     moves.move(record, moves.self());
-    context.warn("VM %s has moved from %s to this host".formatted(vm, from));
+    context.warn(
+        "VM %s has moved from %s to this host, as that host's server last recorded it"
+            .formatted(vm, from));
+  }
+
+  /// Fails if somebody has started the VM on a host whose server is down.
+  static void requireUnused(OperationContext context, VmRecord vm) {
+    Takeovers engine = Takeovers.of(context.varve());
+    context
+        .cluster()
+        .orElseThrow()
+        .recentView()
+        .find(vm.host())
+        .filter(host -> !host.alive() && engine.metadataServer(vm.pools().getFirst()) != null)
+        .ifPresent(host ->
+            context.warn(
+                "if %s has crashed, CephFS blocks this command until: varve host takeover %1$s"
+                    .formatted(host.name())));
+    engine.requireUnused(vm.vm());
   }
 
   private Member self() {
@@ -115,6 +133,9 @@ public final class VmMoves {
             .filter(each -> vm.vm().disks().contains(each.disk()))
             .toList();
     requireMovable(vm, target, owners);
+    if (!vm.host().equals(cluster.hostId())) {
+      requireUnused(context, vm);
+    }
     records.update(vm.id(), now -> assign(now, vm.host(), target));
     VmRecord moved =
         records

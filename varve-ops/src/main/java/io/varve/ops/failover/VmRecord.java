@@ -4,6 +4,7 @@ package io.varve.ops.failover;
 import io.varve.api.cluster.RestartSetting;
 import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
+import io.varve.ops.Sha256;
 import io.varve.ops.cluster.ClusterView;
 import java.util.List;
 import java.util.UUID;
@@ -40,13 +41,25 @@ public record VmRecord(
   /// @param requested an administrator has asked for a restart, whatever the pools' setting
   /// @param failedOn the hosts that have given up on it since it last ran
   /// @param problem why it is not running or not defined
+  /// @param saved its host has seen it off while it still owned its disks, as after a managed save
   public record Run(
       boolean wanted,
       @Nullable UUID boot,
       boolean requested,
       List<UUID> failedOn,
-      @Nullable String problem) {
+      @Nullable String problem,
+      boolean saved) {
     public static final Run OFF = new Run(false, null, false, List.of(), null);
+    public static final Run SAVED = new Run(false, null, false, List.of(), null, true);
+
+    public Run(
+        boolean wanted,
+        @Nullable UUID boot,
+        boolean requested,
+        List<UUID> failedOn,
+        @Nullable String problem) {
+      this(wanted, boot, requested, failedOn, problem, false);
+    }
 
     /// It should run, and nobody has tried to start it yet.
     public static Run due(boolean requested) {
@@ -62,7 +75,7 @@ public record VmRecord(
     }
 
     public Run withProblem(@Nullable String other) {
-      return new Run(wanted, boot, requested, failedOn, other);
+      return new Run(wanted, boot, requested, failedOn, other, saved);
     }
 
     public Run failedOn(UUID host) {
@@ -81,6 +94,16 @@ public record VmRecord(
 
   public String name() {
     return vm.name();
+  }
+
+  /// Identifies its definition, UEFI variables and TPM state.
+  public String digest() {
+    return digest(vm.definition(), firmware == null ? null : firmware.digest());
+  }
+
+  /// @param firmware the digest of a [FirmwareCopy]
+  public static String digest(String definition, @Nullable String firmware) {
+    return Sha256.hex(firmware + "\n" + definition);
   }
 
   /// True until its host has defined it.

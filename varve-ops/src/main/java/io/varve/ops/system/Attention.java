@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
+import io.varve.api.ApiException;
+import io.varve.api.cluster.ClusterVm;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.job.Job;
 import io.varve.api.job.JobOperations;
@@ -24,6 +26,8 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.failover.ClusterHealth;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
@@ -76,6 +80,7 @@ final class Attention {
     }
     inventory.vms().forEach(this::vm);
     Gaps gaps = inventory.gaps();
+    clusterVms(gaps);
     gaps.list("the disks of VMs", VmDirectory.of(varve)::list).forEach(this::lostDisks);
     inventory.jobs().forEach(this::job);
     items.addAll(LapsedPromises.find(context, inventory.pools(), inventory.promises()));
@@ -207,6 +212,26 @@ final class Attention {
           vm.name(),
           UncoveredDisks.problem(device),
           Fixes.manual(UncoveredDisks.cure(vm.name(), device)));
+    }
+  }
+
+  /// The VMs that the cluster reports, unless they have an item already.
+  private void clusterVms(Gaps gaps) {
+    if (context.cluster().filter(cluster -> cluster.recentView().hasQuorum()).isEmpty()) {
+      return;
+    }
+    try {
+      for (ClusterVm vm : ClusterVms.list(context)) {
+        String problem = vm.problem();
+        if (problem != null
+            && inventory.vms().stream()
+                .noneMatch(each -> each.name().equals(vm.name()) && each.problem() != null)) {
+          Fix fix = Fixes.manual(ClusterHealth.cure(vm.name()));
+          add(AttentionKind.VM_PROBLEM, SubjectKind.VM, vm.name(), problem, fix);
+        }
+      }
+    } catch (ApiException e) {
+      gaps.add("the cluster's VMs", e.problem().detail());
     }
   }
 

@@ -31,9 +31,7 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
 
   /// Defines and registers a VM. It may be repeated.
   void install(VmRecord record) throws IOException {
-    String address = record.vm().address();
-    PortableVm vm =
-        record.vm().withAddress(record.isArriving() ? addressHere(address, environment) : address);
+    PortableVm vm = record.vm().withAddress(address(record));
     // A domain that has only lost its registration may have newer files than the copy.
     boolean current =
         Guests.of(varve)
@@ -50,6 +48,18 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
       DiskHost.of(varve).exports().attach(disk);
     }
     engine().register(vm);
+  }
+
+  /// A VM that returns before this host has given it up keeps its address.
+  private String address(VmRecord record) {
+    String name = engine().registered().get(record.id());
+    Guests.Registration known = name == null ? null : Guests.of(varve).find(name);
+    String own = known == null ? null : known.guest();
+    if (own != null) {
+      return own;
+    }
+    String address = record.vm().address();
+    return record.isArriving() ? addressHere(address, environment) : address;
   }
 
   /// As in a migration, `LIBVIRT_DEFAULT_URI` selects the daemon that receives VMs. Without it, the

@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.takeover;
 
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.vm.VmFile;
 import io.varve.image.threads.Together;
+import io.varve.ops.failover.ClusterEvents;
+import io.varve.ops.failover.VmRecord;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.TakeoverRecords.Stored;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Stops and removes this host's VMs that another host has taken over. It uses no pool, because an
 /// evicted host cannot read one until it is mounted again.
@@ -18,9 +25,19 @@ final class ReturningHost {
   private final TakeoverLocks locks;
   private final UUID self;
   private final ServerLog log;
+  private final Path home;
+  private final ClusterEvents events;
 
   ReturningHost(
-      Takeovers engine, TakeoverRecords records, TakeoverLocks locks, UUID self, ServerLog log) {
+      Takeovers engine,
+      TakeoverRecords records,
+      TakeoverLocks locks,
+      UUID self,
+      ServerLog log,
+      Path home,
+      ClusterEvents events) {
+    this.home = home;
+    this.events = events;
     this.engine = engine;
     this.records = records;
     this.locks = locks;
@@ -35,7 +52,7 @@ final class ReturningHost {
   }
 
   /// A definition that no other host has stays here.
-  private void giveUp(Stored<VmReport> stored) {
+  private void giveUp(Stored<VmReport> stored) throws IOException {
     UUID id = stored.value().id();
     String name = id == null ? stored.value().name() : engine.registered().get(id);
     if (name == null) {
@@ -50,9 +67,31 @@ final class ReturningHost {
       return;
     }
     if (moved || !engine.definedVms().contains(name)) {
+      keepChanges(name, stored.value().digest());
       engine.abandon(name);
       log.info("removed VM %s from this host, because another host has it now".formatted(name));
     }
     records.deleteVm(self, stored);
+  }
+
+  /// The VM may have been changed here while this server was down.
+  private void keepChanges(String name, @Nullable String moved) throws IOException {
+    Takeovers.LocalCopy copy = moved == null ? null : engine.localCopy(name);
+    String digest = copy == null ? "" : VmRecord.digest(copy.definition(), copy.firmware());
+    if (copy == null || digest.equals(moved)) {
+      return;
+    }
+    Path folder = home.resolve("moved").resolve(name + "-" + digest.substring(0, 8));
+    AtomicFile.createFolder(folder);
+    AtomicFile.of(folder.resolve("definition.xml")).write(copy.definition());
+    for (VmFile file : copy.files()) {
+      AtomicFile.of(folder.resolve(file.name())).write(Files.readAllBytes(file.file()));
+    }
+    String message =
+        "it has moved without the last changes to its definition, UEFI variables or TPM state."
+            + " Its former host keeps them in "
+            + folder;
+    log.warning("VM %s: %s".formatted(name, message));
+    events.changesLeftBehind(name, message);
   }
 }

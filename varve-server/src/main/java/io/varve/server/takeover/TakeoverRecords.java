@@ -80,10 +80,25 @@ final class TakeoverRecords {
   ///
   /// @param vm and `wasRunning` serve members of an earlier release
   /// @param id limits it to the VM that has this ID; null for any VM of that name
+  /// @param digest the [VmRecord#digest] that its new host has got
   record VmReport(
-      String name, @Nullable PortableVm vm, VmState state, boolean wasRunning, @Nullable UUID id) {
+      String name,
+      @Nullable PortableVm vm,
+      VmState state,
+      boolean wasRunning,
+      @Nullable UUID id,
+      @Nullable String digest) {
+    VmReport(
+        String name,
+        @Nullable PortableVm vm,
+        VmState state,
+        boolean wasRunning,
+        @Nullable UUID id) {
+      this(name, vm, state, wasRunning, id, null);
+    }
+
     static VmReport of(VmRecord vm, VmState state) {
-      return new VmReport(vm.name(), null, state, false, vm.id());
+      return new VmReport(vm.name(), null, state, false, vm.id(), vm.digest());
     }
   }
 

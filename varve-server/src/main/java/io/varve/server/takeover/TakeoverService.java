@@ -109,7 +109,14 @@ public final class TakeoverService {
     currentReporter = reporter;
 
     ReturningHost returning =
-        new ReturningHost(Takeovers.of(varve), records, locks, cluster.hostId(), log);
+        new ReturningHost(
+            Takeovers.of(varve),
+            records,
+            locks,
+            cluster.hostId(),
+            log,
+            context(log::warning).home(),
+            events);
     FailureDetector detector =
         new FailureDetector(cluster, records, locks, notices(), this::takeOver, System::nanoTime);
     tasks.start("takeover-cleanup", RETURN, _ -> returning.check());

@@ -260,6 +260,12 @@ final class VmReconciler {
       reportUnknown(stored, "its domain was undefined, or has migrated to an unknown host");
       return;
     }
+    if (power == VmPower.UNDEFINED) {
+      if (hasBeenUnknown(seen)) {
+        report(stored, "its domain was undefined on " + hostName());
+      }
+      return;
+    }
     seen.unknownSince = null;
     if (power == VmPower.RUNNING) {
       seen.waitingSince = null;
@@ -269,15 +275,19 @@ final class VmReconciler {
           vm.with(stable ? Run.running(boot) : new Run(true, boot, false, run.failedOn(), null)));
     } else if (!run.wanted()) {
       progress(vm).attempts = new StartAttempts();
-      vms.replace(stored, vm.with(Run.OFF));
+      vms.replace(stored, vm.with(off(vm)));
     } else if (RestartRules.wasStopped(run, power, boot)) {
-      vms.replace(stored, vm.with(local.isShuttingDown() ? Run.due(false) : Run.OFF));
+      vms.replace(stored, vm.with(local.isShuttingDown() ? Run.due(false) : off(vm)));
     } else if (run.boot() != null || !vm.equals(stored.value())) {
       // Recorded before the start, so that its failure is not taken for a wanted stop.
       vms.replace(stored, vm.with(run.withBoot(null)));
     } else {
       restart(stored, boot);
     }
+  }
+
+  private Run off(VmRecord vm) {
+    return local.owners(vm.vm()).stream().anyMatch(DiskOwner::isExclusive) ? Run.SAVED : Run.OFF;
   }
 
   /// A failure to copy must not prevent a restart on this host.
@@ -319,13 +329,16 @@ final class VmReconciler {
   /// Such a VM may be running, so it is neither started nor moved.
   private void reportUnknown(Stored stored, String reason) {
     VmRecord vm = stored.value();
-    Progress seen = progress(vm);
+    if (hasBeenUnknown(progress(vm)) && vm.run().wanted()) {
+      report(stored, "%s cannot tell whether it runs: %s".formatted(hostName(), reason));
+    }
+  }
+
+  private static boolean hasBeenUnknown(Progress seen) {
     if (seen.unknownSince == null) {
       seen.unknownSince = System.nanoTime();
     }
-    if (vm.run().wanted() && hasPassed(seen.unknownSince, UNKNOWN_LIMIT)) {
-      report(stored, "%s cannot tell whether it runs: %s".formatted(hostName(), reason));
-    }
+    return hasPassed(seen.unknownSince, UNKNOWN_LIMIT);
   }
 
   private void restart(Stored stored, UUID boot) throws IOException {

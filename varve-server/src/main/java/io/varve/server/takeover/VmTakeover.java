@@ -127,13 +127,16 @@ final class VmTakeover {
                   && (disk.isExclusive() || view.find(vm.host()).filter(Member::alive).isEmpty()));
       if (vm.vm().disks().contains(disk.disk()) && there) {
         recorded |= named;
-        boolean used = disk.isExclusive() && (named || disk.vm() == null);
+        boolean used = disk.isExclusive() && !vm.run().saved() && (named || disk.vm() == null);
         markTaken(vm.name(), vm.id(), used);
         vms.update(
             vm.id(),
             now ->
                 (now.host().equals(host.id()) ? now : now.foundOn(host.id()))
-                    .with(used || now.run().wanted() ? Run.due(false) : Run.OFF));
+                    .with(
+                        used || now.run().wanted()
+                            ? Run.due(false)
+                            : now.run().saved() ? Run.SAVED : Run.OFF));
       }
     }
     if (!recorded && disk.vm() != null) {
@@ -245,6 +248,11 @@ final class VmTakeover {
         // Otherwise a member of an earlier release might define it too.
         records.replaceVm(host.id(), copy.revision(), VmReport.of(vm, VmState.TAKEN));
       }
+    }
+    if (vm.run().saved()) {
+      context.warn(
+          "VM %s was saved or had just stopped, and stays off. Saved memory on %s is lost"
+              .formatted(vm.name(), host.name()));
     }
     if (!choice.fits()) {
       context.warn(

@@ -30,6 +30,8 @@ import io.varve.api.migration.EndMaintenance;
 import io.varve.api.migration.MigrateVm;
 import io.varve.api.migration.MigrationOperations;
 import io.varve.api.migration.ShowMaintenancePlan;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.system.SystemRequest;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.StopVm;
@@ -154,6 +156,8 @@ class VmRecordsIT {
     ClusterBed.await("db is restarted", () -> bed.query(1, "domstate", "db").equals("running"));
     assertThat(bed.domains(1)).containsExactly("db");
     assertThat(findings()).singleElement().asString().contains("VM 'web' should run");
+    assertThat(bed.host(3).command(ProtectionOperations.STATUS, new SystemRequest()).attention())
+        .anyMatch(item -> item.message().contains("stopped unexpectedly"));
     assertThat(bed.host(3).command(MetricsOperations.READ, new ReadMetrics()))
         .filteredOn(gauge -> gauge.name().equals("varve_cluster_vm_failed"))
         .flatExtracting(Gauge::samples)
@@ -294,20 +298,59 @@ class VmRecordsIT {
   @Test
   @Order(7)
   @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
-  void aVmThatIsOffIsRevertedWhileItsHostIsDown() throws IOException {
+  void aVmIsRevertedWhileItsServerIsDownUnlessItRunsAndItsChangesAreKept() throws IOException {
     bed.host(3).call(MigrationOperations.MIGRATE, new MigrateVm("idle", "h2"));
     ClusterBed.await("h3 removes its copy", () -> !bed.domains(3, "--all").contains("idle"));
     DiskAddress disk = DiskAddress.parse("p/idle");
     Path before = bed.host(3).varve().disks().path(disk);
     bed.stop(2);
+    bed.libvirt(2).virsh("start", "idle").ok();
+    assertThatThrownBy(() -> bed.host(3).command(VmOperations.STOP, new StopVm("idle", true, null)))
+        .hasMessageContaining("a process writes");
+    assertThatThrownBy(() -> bed.host(3).command(VmOperations.START, new VmRequest("idle")))
+        .hasMessageContaining("a process writes");
+    assertThat(bed.record("idle").orElseThrow().isArriving()).isFalse();
+    bed.libvirt(2).virsh("destroy", "idle").ok();
+    bed.libvirt(2).virsh("desc", "idle", "--config", "changed meanwhile").ok();
 
     bed.host(3).command(VmOperations.REVERT, new RevertVm("idle", "s", false, null, false));
 
     Path after = bed.host(3).varve().disks().path(disk);
     assertThat(after).isNotEqualTo(before);
     assertThat(bed.query(3, "dumpxml", "idle")).contains(after.toString());
+    assertThat(Owners.of(bed.host(1).varve()).of(disk).host().name()).isEqualTo("h3");
+    assertThat(bed.host(2).home.resolve("moved")).as("after moves without a change").doesNotExist();
     bed.host(2).start();
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
+    try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
+      assertThat(contents(kept.findFirst().orElseThrow().resolve("definition.xml")))
+          .contains("changed meanwhile");
+    }
+    ClusterBed.await(
+        "the hook", () -> contents(notifications).contains("without the last changes"));
+  }
+
+  @Test
+  @Order(8)
+  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  void aTakeoverLeavesASavedVmOff() throws IOException {
+    bed.add(2, "saved");
+    bed.await("saved", "is recorded", _ -> true);
+    bed.host(2).call(VmOperations.START, new VmRequest("saved"));
+    bed.libvirt(2).virsh("managedsave", "saved").ok();
+    bed.await("saved", "is seen off", vm -> vm.run().saved());
+    bed.stop(2);
+
+    assertThat(takeOver(2, 1).vms())
+        .extracting(HostTakenOver.Vm::name, HostTakenOver.Vm::started)
+        .containsExactly(tuple("saved", false));
+
+    bed.host(2).start();
+    ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("saved"));
+    bed.libvirt(1).virsh("undefine", "saved").ok();
+    bed.await("saved", "is reported", vm -> vm.run().problem() != null);
+    bed.host(1).call(VmOperations.REMOVE, new VmRequest("saved"));
+    ClusterBed.await("the record is deleted", () -> bed.record("saved").isEmpty());
   }
 
   @Test

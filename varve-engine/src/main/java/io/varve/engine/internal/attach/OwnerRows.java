@@ -197,6 +197,20 @@ public final class OwnerRows {
     });
   }
 
+  /// Like [#recordStopped], but replaces the row of another host on which the VM was off.
+  public void recordArrived(UUID pool, UUID disk, String vm) {
+    context.write(tx -> {
+      if (tx.disk(disk).isPresent()
+          && OwnerRow.ROWS
+              .in(tx, pool)
+              .get(disk)
+              .filter(row -> row.state() != State.STOPPED || row.host().id().equals(self().id()))
+              .isEmpty()) {
+        put(tx, pool, new OwnerRow(disk, self(), context.newId(), State.STOPPED, null, vm));
+      }
+    });
+  }
+
   private DiskOwner put(CatalogTx tx, UUID pool, OwnerRow row) {
     OwnerRow.ROWS.in(tx, pool).put(row);
     return of(tx, pool, row.disk())

@@ -51,6 +51,11 @@ record FirmwareCopies(Context context) {
     }
   }
 
+  /// The digest that a copy of these files has; null if there are none.
+  static @Nullable String digest(List<VmFile> files) throws IOException {
+    return files.isEmpty() ? null : digest(pack(files));
+  }
+
   private static byte[] pack(List<VmFile> files) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);

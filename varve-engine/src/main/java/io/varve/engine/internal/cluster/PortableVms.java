@@ -26,6 +26,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.PortableVm;
+import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewVm;
@@ -239,12 +240,20 @@ final class PortableVms {
     return changes;
   }
 
+  void requireUnused(PortableVm vm) throws IOException {
+    for (Resolver.Found disk : disks(vm)) {
+      requireNoForeignWriter(disk);
+    }
+  }
+
   /// A host whose server is down does not record that somebody has started its VM.
   private void requireNoForeignWriter(Resolver.Found disk) throws IOException {
     if (owners.of(disk).filter(DiskOwner::isExclusive).isEmpty()
         && ImageUse.of(disk.site().file(Layers.active(context, disk.disk()))).written()) {
       throw new BusyException(
-          ProblemCode.BUSY, "a process writes to disk '" + disk.address() + "'", "Stop it first.");
+          ProblemCode.BUSY,
+          "a process writes to disk '" + disk.address() + "'",
+          "Stop it first. If it is a VM on a host whose server is down, start that server.");
     }
   }
 
@@ -306,7 +315,7 @@ final class PortableVms {
   void register(PortableVm vm) {
     migratingGuests.connect(vm.name(), vm.address());
     disks(vm)
-        .forEach(disk -> owners.recordStopped(disk.site().row().id(), disk.disk().id(), vm.name()));
+        .forEach(disk -> owners.recordArrived(disk.site().row().id(), disk.disk().id(), vm.name()));
   }
 
   /// Claimed first, so that no other host changes a disk before QEMU has locked it.
@@ -369,6 +378,18 @@ final class PortableVms {
       }
       guest.vm().powerOff();
       return true;
+    }
+  }
+
+  Optional<Takeovers.LocalCopy> localCopy(String name) throws IOException {
+    try (Runner guest = guest(name)) {
+      StoredVm stored = guest == null ? null : guest.vm().stored();
+      if (guest == null || stored == null) {
+        return Optional.empty();
+      }
+      List<VmFile> files = guest.vm().files();
+      return Optional.of(
+          new Takeovers.LocalCopy(stored.definition(), files, FirmwareCopies.digest(files)));
     }
   }
 

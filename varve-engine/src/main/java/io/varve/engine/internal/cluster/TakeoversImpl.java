@@ -271,6 +271,16 @@ public final class TakeoversImpl implements Takeovers {
   }
 
   @Override
+  public @Nullable LocalCopy localCopy(String vm) {
+    return Problems.guard(() -> vms.localCopy(vm)).orElse(null);
+  }
+
+  @Override
+  public void requireUnused(PortableVm vm) {
+    guarded(() -> vms.requireUnused(vm));
+  }
+
+  @Override
   public void recordStop(String pool, UUID run) {
     UUID id = id(pool);
     guarded(() -> context.write(tx -> Stop.ROWS.in(tx, id).put(new Stop(owners.self().id(), run))));
