@@ -12,7 +12,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
 import io.varve.ops.Addresses;
-/// Passes changed settings to all hosts at once, and finds the hosts that could not use them.
 import io.varve.ops.Handler;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -36,6 +35,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
+/// Passes changed settings to all hosts at once, and finds the hosts that could not use them.
 public final class ClusterSettings {
   static final String UNUSABLE = "setting-unusable";
 

@@ -12,15 +12,15 @@ import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterStore;
 import java.util.ArrayList;
 import java.util.HashMap;
-/// Decides which automatic replications this host runs in one upkeep. Every host's upkeep offers to
-/// run those of the cluster, so they continue for as long as one host reaches the destination. A
-/// claim keeps the others away until it is closed, or this host's lease ends. For one thread.
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
+/// Decides which automatic replications this host runs in one upkeep. Every host's upkeep offers to
+/// run those of the cluster, so they continue for as long as one host reaches the destination. A
+/// claim keeps the others away until it is closed, or this host's lease ends. For one thread.
 public final class ReplicationClaims implements AutoCloseable {
   private final OperationContext context;
   private final @Nullable Cluster cluster;

@@ -18,12 +18,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-/// Keeps a home's hooks, automatic replications, boot tests and excluded disks equal to the
-/// cluster's (ADR 57). Everything else reads and writes only the home's files. Only a server runs
-/// it.
-///
-/// A deleted setting keeps its key, with an empty value. A missing key therefore means a new etcd,
-/// which the homes fill again.
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -32,6 +26,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
+/// Keeps a home's hooks, automatic replications, boot tests and excluded disks equal to the
+/// cluster's (ADR 57). Everything else reads and writes only the home's files. Only a server runs
+/// it.
+///
+/// A deleted setting keeps its key, with an empty value. A missing key therefore means a new etcd,
+/// which the homes fill again.
 public final class SettingsMirror {
   private static final String PREFIX = "settings/";
   private static final String HOOKS = "hooks";

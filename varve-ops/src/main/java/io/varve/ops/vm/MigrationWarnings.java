@@ -4,17 +4,17 @@ package io.varve.ops.vm;
 import io.varve.engine.Varve;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
-/// Warns of plain QEMU VMs that could be migrated outside a cluster.
-///
-/// A QEMU that waits with `-incoming` has opened its files, but takes no lock before the guest
-/// arrives, and no file system shows the open files of another host. Its source learns of it only
-/// when the migration begins. A snapshot in between freezes the layer that it is going to write.
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 
+/// Warns of plain QEMU VMs that could be migrated outside a cluster.
+///
+/// A QEMU that waits with `-incoming` has opened its files, but takes no lock before the guest
+/// arrives, and no file system shows the open files of another host. Its source learns of it only
+/// when the migration begins. A snapshot in between freezes the layer that it is going to write.
 public final class MigrationWarnings {
   private MigrationWarnings() {}
 

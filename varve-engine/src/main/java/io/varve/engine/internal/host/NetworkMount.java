@@ -2,9 +2,9 @@
 package io.varve.engine.internal.host;
 
 import java.io.IOException;
-/// Recognizes the file systems that other hosts may have mounted too.
 import java.nio.file.Path;
 
+/// Recognizes the file systems that other hosts may have mounted too.
 public final class NetworkMount {
   private NetworkMount() {}
 
