@@ -187,8 +187,8 @@ final class Guest {
   static void addDisk(Hosts hosts, int host, String vm) throws IOException {
     hosts.post(host, "/pools/main/disks", "{'name':'%s','size':'32M'}".formatted(vm));
     String file = hosts.read(host, "/pools/main/disks/" + vm).path("file").asString();
-    String attach = "virsh attach-disk %s %s vda --subdriver qcow2 --cache none --config";
-    hosts.shell(host, attach.formatted(vm, file)).ok();
+    String options = " vda --subdriver qcow2 --cache none --config";
+    hosts.shell(host, "virsh attach-disk " + vm + " " + file + options).ok();
     hosts.post(host, "/vms", "{'name':'%s','address':'libvirt:%1$s'}".formatted(vm));
   }
 

@@ -12,7 +12,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /// Implements [io.varve.engine.shared.SharedPools#subjectOf].
 final class SettingSubjects {
@@ -58,9 +57,10 @@ final class SettingSubjects {
 
   private Subject ofBootTest(Args test) throws IOException {
     UUID vm = test.idOrNull(BootTestLabels.VM_ID);
+    String pool = test.textOrNull("pool");
     return vm != null
         ? new Subject(poolsOfVm(vm), true, null)
-        : new Subject(Stream.ofNullable(test.textOrNull("pool")).toList(), false, null);
+        : new Subject(pool == null ? List.of() : List.of(pool), false, null);
   }
 
   private List<String> poolsOfVm(UUID id) throws IOException {
