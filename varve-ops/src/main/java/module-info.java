@@ -74,6 +74,8 @@ module io.varve.ops {
       tools.jackson.databind;
   opens io.varve.ops.failover to
       tools.jackson.databind;
+  opens io.varve.ops.sharing to
+      tools.jackson.databind;
   opens io.varve.ops.token to
       tools.jackson.databind;
 }
