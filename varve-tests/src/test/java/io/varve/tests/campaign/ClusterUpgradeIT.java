@@ -37,6 +37,9 @@ class ClusterUpgradeIT {
         guest.requireExactlyOne();
         for (int host : Hosts.ALL) {
           hosts.await("the hook", () -> hosts.get(host, "/hooks").size() == 1);
+          hosts.await(
+              "the replication",
+              () -> hosts.get(host, "/copies").findPath("following").asBoolean(false));
         }
         guest.requireCurrentReplica(2);
         assertThat(hosts.bed.directory(guest.host()).resolve("home/ran")).exists();
@@ -71,7 +74,7 @@ class ClusterUpgradeIT {
     run(1, "virsh start " + Guest.VM);
     guest.awaitWriting(1);
     run(1, "varve pool create vault /mnt/pool/vault --shared");
-    run(1, "varve replica send vm:shop vault --follow");
+    run(1, "varve disk send vm:shop vault --follow");
     run(1, "varve hook set mark --on before-snapshot --command 'touch ran'");
   }
 

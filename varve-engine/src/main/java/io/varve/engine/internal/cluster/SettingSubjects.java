@@ -49,10 +49,14 @@ final class SettingSubjects {
           context.read(tx -> tx.disk(disk).flatMap(row -> tx.pool(row.pool())));
       return new Subject(pool.map(PoolRow::name).stream().toList(), true, to);
     }
-    // Upkeep adds the ID to an earlier release's file for a VM or a disk.
-    return follow.subject().startsWith("pool:")
-        ? new Subject(List.of(follow.subject().substring("pool:".length())), false, to)
-        : UNKNOWN;
+    // A pool, or a VM or disk in the file of an earlier release.
+    String name = follow.subject().substring(follow.subject().indexOf(':') + 1);
+    return new Subject(
+        follow.subject().startsWith("vm:")
+            ? vms.pools(name)
+            : List.of(name.replaceFirst("/.*", "")),
+        false,
+        to);
   }
 
   private Subject ofBootTest(Args test) throws IOException {
@@ -60,7 +64,7 @@ final class SettingSubjects {
     String pool = test.textOrNull("pool");
     return vm != null
         ? new Subject(poolsOfVm(vm), true, null)
-        : new Subject(pool == null ? List.of() : List.of(pool), false, null);
+        : new Subject(pool == null ? vms.pools(test.text("vm")) : List.of(pool), false, null);
   }
 
   private List<String> poolsOfVm(UUID id) throws IOException {
