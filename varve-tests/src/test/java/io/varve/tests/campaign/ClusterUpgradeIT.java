@@ -39,7 +39,7 @@ class ClusterUpgradeIT {
           hosts.await("the hook", () -> hosts.get(host, "/hooks").size() == 1);
           hosts.await(
               "the replication",
-              () -> hosts.get(host, "/copies").findPath("following").asBoolean(false));
+              () -> hosts.get(host, "/copies").findPath("follows").asBoolean(false));
         }
         guest.requireCurrentReplica(2);
         assertThat(hosts.bed.directory(guest.host()).resolve("home/ran")).exists();
