@@ -167,7 +167,7 @@ final class StaleHost {
     }
   }
 
-  static void merge(Varve varve) {
+  private static void merge(Varve varve) {
     assertThat(varve.jobs().runWith(varve.snapshots().delete(SNAPSHOT).jobs()))
         .singleElement()
         .matches(job -> job.state() == JobState.DONE);

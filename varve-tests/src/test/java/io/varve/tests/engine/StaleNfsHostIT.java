@@ -28,9 +28,10 @@ class StaleNfsHostIT {
     return ThreeHosts.java(StalePositions.class, role);
   }
 
-  /// The digest of each file, as the server has it.
+  /// The digest of each file, as the server has it. A client deletes its `.nfs` files when it
+  /// closes them.
   private static List<String> files(ThreeHosts hosts) throws IOException {
-    String list = "find /mnt/pool -type f -exec cksum {} + | sort";
+    String list = "find /mnt/pool -type f ! -name '.nfs*' -exec cksum {} + | sort";
     return hosts.run(ThreeHosts.STORE, "sh", "-c", list).ok().out().lines().toList();
   }
 
@@ -53,11 +54,12 @@ class StaleNfsHostIT {
 
       List<String> outcomes = output.lines().toList();
       outcomes.forEach(System.out::println);
+      assertThat(stale.onExit().join().exitValue()).as(Files.readString(errors)).isZero();
       assertThat(files(hosts)).isNotEmpty().containsExactlyElementsOf(before);
+      // An operation that was suspended after its commit succeeds.
       assertThat(outcomes)
-          .as(Files.readString(errors))
-          .isNotEmpty()
-          .allMatch(outcome -> outcome.endsWith(" LOCK_LOST"));
+          .contains("snapshot-0 LOCK_LOST", "revert-0 LOCK_LOST", "clone-0 LOCK_LOST")
+          .allMatch(outcome -> outcome.matches("\\S+ (LOCK_LOST|succeeded|.*has lost its lock.*)"));
     }
   }
 }

@@ -10,6 +10,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
 import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
@@ -29,7 +31,7 @@ final class StalePositions {
   private static final Map<String, Consumer<Varve>> OPERATIONS =
       Map.of(
           "snapshot", varve -> StaleHost.take(varve, "stale"),
-          "merge", StaleHost::merge,
+          "merge", StalePositions::merge,
           "revert", varve -> varve.snapshots().revert(StaleHost.SNAPSHOT, null),
           "clone", varve -> varve.clones().fast(StaleHost.SNAPSHOT, "b"));
 
@@ -54,6 +56,15 @@ final class StalePositions {
         reached.complete(true);
         RESUMED.join();
       }
+    }
+  }
+
+  /// A job reports its failure in its state.
+  private static void merge(Varve varve) {
+    JobView job =
+        varve.jobs().runWith(varve.snapshots().delete(StaleHost.SNAPSHOT).jobs()).getFirst();
+    if (job.state() != JobState.DONE) {
+      throw new IllegalStateException(job.state() + ": " + job.reason());
     }
   }
 
@@ -109,6 +120,8 @@ final class StalePositions {
             return pool + " succeeded";
           } catch (VarveException e) {
             return pool + " " + e.code();
+          } catch (IllegalStateException e) {
+            return pool + " " + e.getMessage();
           }
         },
         task -> Thread.ofPlatform().daemon().start(task));
