@@ -152,7 +152,8 @@ class ClusterSettingsIT {
     setHook(3, "flush", "vm:web", "./flush now");
     bed.host(1)
         .command(
-            BackupOperations.CREATE, new CreateBackups("safe", "vm:web", true, false, null, null));
+            BackupOperations.CREATE,
+            new CreateBackups("safe", "vm:web", true, false, null, null, false));
 
     assertThat(findings(2))
         .containsExactly(
