@@ -7,10 +7,10 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
-import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.repository.RepositoryTarget;
+import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
@@ -43,7 +43,7 @@ final class ReplicationRound {
 
   /// @param failures receives those of hooks that did not prevent a snapshot
   void useHooks(Consumer<String> failures) {
-    run.useHooks(new SnapshotHooks(context, failures), failures);
+    run.useHooks(SharedUpkeep.snapshotHooks(context, failures), failures);
   }
 
   void includeMemory(boolean include) {

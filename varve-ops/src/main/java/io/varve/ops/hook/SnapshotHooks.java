@@ -11,20 +11,27 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
-import io.varve.ops.sharing.SharedUpkeep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /// Runs the home's hooks around each snapshot of a schedule or of replication. In a cluster they
 /// run on the host of the disks.
 public final class SnapshotHooks implements Schedules.Hooks {
   private final OperationContext context;
   private final List<Hook> hooks;
+  private final Function<RunHooks, Optional<HookResults>> otherHost;
 
   /// @param unreadable receives the reason for each hook that cannot be run
-  public SnapshotHooks(OperationContext context, Consumer<String> unreadable) {
+  /// @param otherHost runs the hooks elsewhere; returns empty if this host has to run them
+  public SnapshotHooks(
+      OperationContext context,
+      Consumer<String> unreadable,
+      Function<RunHooks, Optional<HookResults>> otherHost) {
+    this.otherHost = otherHost;
     this.context = context;
     this.hooks = new HookStore(context.home()).list(unreadable);
   }
@@ -32,7 +39,8 @@ public final class SnapshotHooks implements Schedules.Hooks {
   /// Handles the request of another host.
   public static HookResults runHere(RunHooks request, OperationContext context) {
     List<String> failures = new ArrayList<>();
-    HookResults results = new SnapshotHooks(context, failures::add).runHere(request);
+    HookResults results =
+        new SnapshotHooks(context, failures::add, _ -> Optional.empty()).runHere(request);
     failures.addAll(results.failures());
     return new HookResults(failures, results.required());
   }
@@ -54,7 +62,7 @@ public final class SnapshotHooks implements Schedules.Hooks {
     }
     HookResults results;
     try {
-      results = SharedUpkeep.runHooks(context, request).orElseGet(() -> runHere(request));
+      results = otherHost.apply(request).orElseGet(() -> runHere(request));
     } catch (ApiException e) {
       results =
           new HookResults(

@@ -34,6 +34,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.sharing.PoolDirectory;
+import io.varve.ops.sharing.RootSquash;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;

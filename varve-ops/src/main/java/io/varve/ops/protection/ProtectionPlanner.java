@@ -30,13 +30,13 @@ import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
-import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
+import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.system.SystemdUnit;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -329,7 +329,8 @@ final class ProtectionPlanner {
 
   private String snapshot(ProtectionPlan plan) {
     List<UpkeepEvent> events = new ArrayList<>();
-    VmSchedules.of(varve).runFor(plan.vm(), events::add, new SnapshotHooks(context, context::warn));
+    VmSchedules.of(varve)
+        .runFor(plan.vm(), events::add, SharedUpkeep.snapshotHooks(context, context::warn));
     for (UpkeepEvent event : events) {
       if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
         throw ProtectionPlan.failure(event.text(), event.cure());

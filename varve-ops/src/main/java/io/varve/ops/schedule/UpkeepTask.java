@@ -19,7 +19,6 @@ import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.hook.Notifier;
-import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
@@ -126,7 +125,7 @@ final class UpkeepTask {
                 audit.scheduled(event);
               }
             },
-            new SnapshotHooks(context, this::hookFailed));
+            SharedUpkeep.snapshotHooks(context, this::hookFailed));
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);
     }

@@ -21,7 +21,6 @@ import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
-import io.varve.ops.pool.RootSquash;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

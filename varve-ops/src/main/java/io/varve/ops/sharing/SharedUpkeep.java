@@ -16,9 +16,11 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.hook.SnapshotHooks;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -100,9 +102,14 @@ public final class SharedUpkeep {
                 own.containsAll(pools) ? Owners.of(context.varve()).ofVm(test.vm()) : List.of()));
   }
 
+  /// @param unreadable receives the reason for each hook that cannot be run
+  public static SnapshotHooks snapshotHooks(OperationContext context, Consumer<String> unreadable) {
+    return new SnapshotHooks(context, unreadable, request -> runHooks(context, request));
+  }
+
   /// Runs the hooks of a snapshot on the host of its disks. Empty if this host has to run them:
   /// there is no other host, or that is down or has an earlier release.
-  public static Optional<HookResults> runHooks(OperationContext context, RunHooks request) {
+  private static Optional<HookResults> runHooks(OperationContext context, RunHooks request) {
     Cluster cluster = context.cluster().orElse(null);
     List<DiskOwner> owners = cluster == null ? List.of() : owners(context, request.disks());
     if (cluster == null

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.pool;
+package io.varve.ops.sharing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

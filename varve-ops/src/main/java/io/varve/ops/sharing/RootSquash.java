@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.pool;
+package io.varve.ops.sharing;
 
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
@@ -18,7 +18,7 @@ public final class RootSquash {
   private RootSquash() {}
 
   /// Refuses a directory for a shared pool. It need not exist yet.
-  public static void refuse(Path folder) {
+  static void refuse(Path folder) {
     Path existing = folder.toAbsolutePath();
     while (!Files.exists(existing)) {
       existing = Objects.requireNonNull(existing.getParent());
@@ -31,7 +31,7 @@ public final class RootSquash {
   }
 
   /// A warning if this process runs as root, and the folder is on such an export.
-  static Optional<String> check(Path folder) {
+  public static Optional<String> check(Path folder) {
     try {
       return owner(Path.of("/proc/self")) == ROOT
               && Files.isDirectory(folder)
