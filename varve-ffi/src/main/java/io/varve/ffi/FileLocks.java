@@ -110,7 +110,8 @@ public final class FileLocks {
 
   /// Like [#heldElsewhere], and also finds the lock of a read-only descriptor on another NFS host.
   /// A client that has a read delegation keeps such locks to itself, and tests locks without asking
-  /// the server. This recalls the delegations, which may take until a failed host's lease ends.
+  /// the server. This recalls the delegations, which may take until a failed host's lease ends. If
+  /// they cannot be recalled, the result is true.
   public boolean heldByAnyReader(long start, long length) throws IOException {
     if (heldElsewhere(start, length)) {
       return true;
@@ -126,19 +127,19 @@ public final class FileLocks {
       if (e.errno() != Errno.EACCES && e.errno() != Errno.EROFS) {
         throw e;
       }
-      recallAsOwner(file);
-      return heldElsewhere(start, length);
+      return !recallAsOwner(file) || heldElsewhere(start, length);
     } finally {
       fd.release();
     }
   }
 
   /// Setting the mode recalls delegations too, and needs no write permission.
-  private static void recallAsOwner(Path file) throws IOException {
+  private static boolean recallAsOwner(Path file) throws IOException {
     try {
       Files.setAttribute(file, "unix:mode", Files.getAttribute(file, "unix:mode"));
+      return true;
     } catch (FileSystemException _) {
-      // A user who may neither write the file nor change its mode cannot endanger its readers.
+      return false;
     }
   }
 
