@@ -128,7 +128,7 @@ public record Manifest(
     new TreeMap<>(state.files()).forEach((file, size) -> files.put(file, size.longValue()));
   }
 
-  /// Validates names and numbers, because whoever had the password may have written them.
+  /// Validates names and numbers, because anyone with the password can write a manifest.
   ///
   /// @throws IllegalArgumentException if it is not valid
   static Manifest decode(JsonNode json) {
