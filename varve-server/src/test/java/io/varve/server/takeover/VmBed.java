@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.failover.HostStatus;
 import io.varve.ops.failover.VmRecord;
@@ -94,6 +95,8 @@ final class VmBed implements AutoCloseable {
 
   void register(int host, String vm) {
     host(host).varve().vms().add(vm, "libvirt:" + libvirt(host).uri() + "#" + vm);
+    // As the operation does. Until then, other hosts cannot route a request to this one.
+    Owners.of(host(host).varve()).recordVms();
   }
 
   /// The records, as `h3` reads them.
