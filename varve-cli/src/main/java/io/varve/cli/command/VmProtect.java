@@ -37,7 +37,9 @@ import picocli.CommandLine.Parameters;
       "  varve vm protect shop --off",
     })
 final class VmProtect extends Action {
-  @Parameters(paramLabel = "VM", description = "a registered VM, or a libvirt domain")
+  @Parameters(
+      paramLabel = "VM",
+      description = "a registered VM, or a libvirt domain as NAME or URI#NAME")
   String vm = "";
 
   @Option(

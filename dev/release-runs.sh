@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+# The runs of dev/release-check, as: entry NAME SUBJECT COMMAND... Each one prepares what it needs.
+
+# campaign MODULE N [OPTION...] TEST...: runs tests with N iterations, against a build of the checkout.
+campaign() {
+  dev/install-test-tools --all
+  VARVE_BUILD_ONLY=yes ./varve
+  dev/quick "$1" "-Dvarve.iterations=$2" "-Dvarve.home=$PWD/varve-dist/target/fast/varve" "${@:3}"
+}
+
+s3_server() {
+  case $1 in
+    radosgw*) command -v radosgw || apt-get install -y -q --no-install-recommends radosgw ;;
+    seaweedfs)
+      PATH=$PATH:$RELEASE_DIR/seaweedfs/bin
+      command -v weed || micromamba create -y -q -p "$RELEASE_DIR/seaweedfs" -c conda-forge seaweedfs ;;
+  esac
+  campaign ops 1 "-Dvarve.s3=$1" S3BackupIT
+}
+
+upgrade_from() {
+  local previous=$RELEASE_DIR/$1
+  [ -d "$previous" ] || git clone -q --no-checkout . "$previous"
+  git -C "$previous" checkout -q "$1"
+  VARVE_BUILD_ONLY=yes "$previous/varve"
+  campaign tests 1 "-Dvarve.previous=$previous/varve-dist/target/fast/varve" ClusterUpgradeIT
+}
+
+# The image is built for each run, so that it has Debian's current packages.
+stock_host() {
+  STOCK_HOST=$(mktemp -d)
+  export STOCK_HOST
+  trap 'dev/stock-host down --crash || true; rm -rf --one-file-system "$STOCK_HOST"' EXIT
+  dev/package --fast --out "$STOCK_HOST/package"
+  SUITE=$1 dev/stock-host build "$STOCK_HOST"
+  dev/stock-run "$STOCK_HOST"/package/varve_*.deb
+}
+
+entry suite 'all checks and tests, with the extended suite' ./varve test --all -Dvarve.extended -Dvarve.longest=14400
+entry libvirt-11 'the libvirt tests against libvirt 11' dev/with-libvirt-backports
+entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
+entry debian-13 'the same on Debian 13' stock_host trixie
+entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
+
+entry live-snapshots '200 snapshots under writing guests, with kills of Varve, QEMU and libvirtd' campaign tests 1 LiveVmIT LibvirtPoolIT LiveKillIT
+entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
+entry volumes 'files from snapshots of many volume layouts' campaign tests 1 SnapshotVolumesIT
+entry overview 'the overview of 100 running VMs' campaign tests 100 VmOverviewTest
+
+entry served-soak 'served disks through kills, stalls, power cuts and a full file system' campaign server 10 ServedSoakIT
+entry served-guest 'a guest on a served disk through 200 snapshots' campaign server 200 ServedGuestIT#aGuestNoticesNothing
+entry served-freeze 'quiesced snapshots of served disks' campaign server 1 ServedFreezeIT
+entry redo-log 'a layer that is killed at every change of its file' campaign tests 300 RedoCrashTest
+entry vhost-guest 'a vhost-user guest through 200 snapshots, server kills and a migration' campaign server 200 VhostGuestIT
+entry vhost-input 'damaged vhost-user rings and messages' campaign vhost 1000 RingFuzzTest MessageFuzzTest
+
+entry scrub-model 'checksums through random operations and killed jobs' campaign engine 100 ScrubModelTest
+entry replica-model 'random histories of a source and its replica' campaign engine 100 ReplicationModelTest VmReplicationModelTest
+entry life-model 'an hour of random replication, damage, restores and failbacks' campaign ops 60 VmLifeModelTest
+entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
+
+entry backup-model '20 random lives of a VM with backups' campaign ops 20 BackupLifeModelTest
+entry backup-kill 'a backup that is killed at each of its requests' campaign tests 1 BackupKillIT
+entry s3-minio 'backups on MinIO over TLS' s3_server minio-tls
+entry s3-seaweedfs 'backups on SeaweedFS' s3_server seaweedfs
+entry s3-ceph 'backups on the RADOS Gateway over TLS' s3_server radosgw-tls
+
+entry stale-writer 'operations that lose their lock at every step' campaign engine 1 StaleWriterTest
+entry shared-pool 'processes that share a pool and are killed' campaign tests 20 SharedPoolIT SharedImagesIT
+entry migration 'migrations of writing guests between two libvirt daemons' campaign server 2 LibvirtMigrationIT
+entry takeover 'takeovers, failed starts, and settings through a rebuild of the cluster' campaign server 1 TakeoverIT VmRecordsIT ClusterSettingsIT
+entry cluster-commands 'the cluster commands with detached servers' campaign tests 1 ClusterCommandsIT
+entry cluster-ceph 'an hour of faults in a cluster on CephFS, under a guest' campaign tests 60 ClusterCampaignIT
+entry cluster-gluster 'the same on GlusterFS' campaign tests 60 -Dvarve.store=gluster ClusterCampaignIT
+entry cluster-changes 'a rebuilt etcd, a replaced host, and a power cut of all hosts' campaign tests 1 ClusterChangesIT ClusterOutagesIT
+entry cluster-vhost 'a vhost-user guest through migrations and takeovers' campaign tests 1 VhostTakeoverIT
+entry cluster-upgrade 'a rolling upgrade from the previous release, under a guest' upgrade_from 6df9827d
+entry nfs-cluster 'migration, takeover and server outages on NFS' campaign tests 1 -Dvarve.store=nfs NfsClusterIT
+entry nfs-stale-host 'operations that resume after their NFS lease has ended' campaign tests 1 -Dvarve.store=nfs StaleNfsHostIT
