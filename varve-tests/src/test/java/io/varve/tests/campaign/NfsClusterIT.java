@@ -168,7 +168,7 @@ class NfsClusterIT {
   /// A reader without `O_DIRECT` gets a delegation, and sends none of its locks to the server.
   @Test
   @Order(3)
-  void aMergeWaitsForAReaderThatHasADelegation() throws IOException {
+  void aMergeAppendsNothingToALayerWhoseReaderHasADelegation() throws IOException {
     createDisk("base");
     for (int block = 1; block <= 2; block++) {
       hosts.shell(1, "qemu-io -c 'write -P %d %1$dM 64k' %s".formatted(block, file("base"))).ok();
@@ -176,6 +176,7 @@ class NfsClusterIT {
     }
     hosts.post(1, DISKS + "/base/snapshots/s2/clones", "{'name':'reader'}");
     String layer = hosts.read(1, DISKS + "/base/snapshots/s2").findPath("file").asString();
+    String inode = hosts.shell(1, "stat -c %i " + layer).ok().out().strip();
     String delegated =
         "grep -h 'type: deleg' /proc/fs/nfsd/clients/*/states | grep -q "
             + Path.of(layer).getFileName();
@@ -190,7 +191,9 @@ class NfsClusterIT {
     try (FileClient reader = new FileClient(hosts, 2, "writeback", file("reader"))) {
       hosts.patiently(() -> hosts.api(1, "DELETE", DISKS + "/base/snapshots/s1", "")).ok();
 
-      assertThat(hosts.read(1, "/jobs").toString()).contains("would not see the merged data");
+      // Without a reader, the merge would keep the upper layer.
+      assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out())
+          .contains(inode + ".qcow2");
       assertThat(reader.run("read -P 1 1M 64k")).contains("read 65536/65536");
     }
   }
