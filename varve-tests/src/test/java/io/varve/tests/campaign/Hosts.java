@@ -30,8 +30,10 @@ final class Hosts implements Closeable {
   static final String SERVER = "serve";
   private static final String VARVE = System.getProperty("varve.home") + "/bin/varve";
 
-  /// Far beyond what any step takes, even on an overloaded machine.
-  static final Duration PATIENCE = Duration.ofMinutes(8);
+  /// Far beyond what any step takes, even on an overloaded machine. The emulated kernels of NFS
+  /// take some eight minutes to migrate a guest.
+  static final Duration PATIENCE =
+      Duration.ofMinutes("nfs".equals(System.getProperty("varve.store")) ? 20 : 8);
 
   private static final Duration POLL = Duration.ofMillis(250);
 
