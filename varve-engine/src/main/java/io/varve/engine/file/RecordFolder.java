@@ -37,13 +37,13 @@ public record RecordFolder(Path path, String suffix) {
   /// Sorted; empty if the directory does not exist.
   public List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
-    if (!Files.notExists(path)) {
-      try (DirectoryStream<Path> files = Files.newDirectoryStream(path, "[!.]*" + suffix)) {
-        for (Path file : files) {
-          String name = file.getFileName().toString();
-          names.add(name.substring(0, name.length() - suffix.length()));
-        }
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(path, "[!.]*" + suffix)) {
+      for (Path file : files) {
+        String name = file.getFileName().toString();
+        names.add(name.substring(0, name.length() - suffix.length()));
       }
+    } catch (NoSuchFileException _) {
+      // The first record creates the directory.
     }
     names.sort(null);
     return names;
