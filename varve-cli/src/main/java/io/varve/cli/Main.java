@@ -19,6 +19,9 @@ public final class Main {
       String[] rest = Arrays.copyOfRange(arguments, 1, arguments.length);
       System.exit(QemuImg.run(Console.system("varve img"), rest));
     }
+    if (Boolean.getBoolean("varve.watchHeap")) {
+      HeapWatcher.start();
+    }
     // Runtime.halt would skip the shutdown hooks of the catalog; exit runs them.
     System.exit(run(Terminal.system(), arguments));
   }
