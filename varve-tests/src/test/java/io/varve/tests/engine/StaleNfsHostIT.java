@@ -59,6 +59,7 @@ class StaleNfsHostIT {
       // An operation that was suspended after its commit succeeds.
       assertThat(outcomes)
           .contains("snapshot-0 LOCK_LOST", "revert-0 LOCK_LOST", "clone-0 LOCK_LOST")
+          .anyMatch(outcome -> outcome.matches("merge-.*has lost its lock.*"))
           .allMatch(outcome -> outcome.matches("\\S+ (LOCK_LOST|succeeded|.*has lost its lock.*)"));
     }
   }

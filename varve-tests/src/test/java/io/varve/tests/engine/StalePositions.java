@@ -17,13 +17,17 @@ import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.assertj.core.api.ThrowingConsumer;
 
 /// The program that [StaleNfsHostIT] runs. It suspends operations at every position of a
 /// [Fence.Observer], each in a pool of its own.
@@ -59,12 +63,12 @@ final class StalePositions {
     }
   }
 
-  /// A job reports its failure in its state.
+  /// A job reports its failure in its state. There is none to run if the successor has done it.
   private static void merge(Varve varve) {
-    JobView job =
-        varve.jobs().runWith(varve.snapshots().delete(StaleHost.SNAPSHOT).jobs()).getFirst();
-    if (job.state() != JobState.DONE) {
-      throw new IllegalStateException(job.state() + ": " + job.reason());
+    for (JobView job : varve.jobs().runWith(varve.snapshots().delete(StaleHost.SNAPSHOT).jobs())) {
+      if (job.state() != JobState.DONE) {
+        throw new IllegalStateException(job.state() + ": " + job.reason());
+      }
     }
   }
 
@@ -84,23 +88,36 @@ final class StalePositions {
 
   /// Resumes all operations when standard input ends, and prints how each ended.
   private static void operate() throws IOException {
-    List<CompletableFuture<String>> outcomes = new ArrayList<>();
-    for (String operation : OPERATIONS.keySet()) {
-      for (int position = 0; ; position++) {
-        Suspension suspension = new Suspension(position);
-        CompletableFuture<String> outcome = start(operation, position, suspension);
-        CompletableFuture.anyOf(suspension.reached, outcome).join();
-        if (outcome.isDone()) {
-          assertThat(outcome.join()).endsWith(" succeeded");
-          break;
-        }
-        outcomes.add(outcome);
-      }
-    }
+    List<CompletableFuture<String>> outcomes = new CopyOnWriteArrayList<>();
+    inParallel(OPERATIONS.keySet(), operation -> suspendAtEachPosition(operation, outcomes));
     System.out.println(StaleHost.SUSPENDED);
     System.in.readAllBytes();
     RESUMED.complete(true);
     outcomes.forEach(outcome -> System.out.println(outcome.join()));
+  }
+
+  private static void suspendAtEachPosition(
+      String operation, List<CompletableFuture<String>> outcomes) throws IOException {
+    for (int position = 0; ; position++) {
+      Suspension suspension = new Suspension(position);
+      CompletableFuture<String> outcome = start(operation, position, suspension);
+      CompletableFuture.anyOf(suspension.reached, outcome).join();
+      if (outcome.isDone()) {
+        assertThat(outcome.join()).endsWith(" succeeded");
+        return;
+      }
+      outcomes.add(outcome);
+    }
+  }
+
+  /// The hosts mostly wait for the server.
+  private static <T> void inParallel(Collection<T> items, ThrowingConsumer<T> action) {
+    try (ExecutorService threads = Executors.newFixedThreadPool(OPERATIONS.size())) {
+      items.stream()
+          .map(item -> CompletableFuture.runAsync(() -> action.accept(item), threads))
+          .toList()
+          .forEach(CompletableFuture::join);
+    }
   }
 
   private static CompletableFuture<String> start(
@@ -120,8 +137,8 @@ final class StalePositions {
             return pool + " succeeded";
           } catch (VarveException e) {
             return pool + " " + e.code();
-          } catch (IllegalStateException e) {
-            return pool + " " + e.getMessage();
+          } catch (RuntimeException e) {
+            return pool + " " + e;
           }
         },
         task -> Thread.ofPlatform().daemon().start(task));
@@ -129,17 +146,19 @@ final class StalePositions {
 
   private static void takeOver() throws IOException {
     try (Stream<Path> pools = Files.list(ThreeHosts.MOUNT)) {
-      for (Path pool : pools.toList()) {
-        try (Varve varve = Varve.open(config(pool.getFileName().toString()))) {
-          varve.pools().rescan(pool);
-          StaleHost.write(varve, 2, 1, 3);
-          StaleHost.take(varve, "successor");
-          varve.jobs().runAll(null);
-          assertThat(StaleHost.blocks(varve, "a@successor"))
-              .as("%s", pool)
-              .containsExactly(1, 1, 3, 1, 1);
-        }
-      }
+      inParallel(pools.toList(), StalePositions::takeOver);
+    }
+  }
+
+  private static void takeOver(Path pool) throws IOException {
+    try (Varve varve = Varve.open(config(pool.getFileName().toString()))) {
+      varve.pools().rescan(pool);
+      StaleHost.write(varve, 2, 1, 3);
+      StaleHost.take(varve, "successor");
+      varve.jobs().runAll(null);
+      assertThat(StaleHost.blocks(varve, "a@successor"))
+          .as("%s", pool)
+          .containsExactly(1, 1, 3, 1, 1);
     }
   }
 }
