@@ -98,6 +98,7 @@ class RestartRulesTest {
     List<DiskOwner> stopped = owner(H2, DiskOwner.State.STOPPED, "a");
     assertThat(RestartRules.elsewhere(vm, owner(H2, DiskOwner.State.OPEN, "a"), false)).isPresent();
     assertThat(RestartRules.elsewhere(vm, owner(H2, DiskOwner.State.OPEN, "b"), true)).isEmpty();
+    assertThat(RestartRules.elsewhere(vm, owner(H1, DiskOwner.State.OPEN, "a"), true)).isEmpty();
     assertThat(RestartRules.elsewhere(vm, stopped, false)).isEmpty();
     assertThat(RestartRules.elsewhere(vm, stopped, true)).isPresent();
     assertThat(RestartRules.elsewhere(vm.assignedTo(H3), stopped, true)).isEmpty();

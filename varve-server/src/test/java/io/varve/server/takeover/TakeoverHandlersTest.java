@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.server.takeover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.ApiException;
+import io.varve.api.Channel;
+import io.varve.api.Observer;
+import io.varve.api.host.HostTakenOver;
+import io.varve.api.host.ShowTakeoverPlan;
+import io.varve.api.host.TakeOverHost;
+import io.varve.api.host.TakeoverPlan;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.model.DiskSpec;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.TakeoverPolicy.Mode;
+import io.varve.engine.shared.Takeovers;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import io.varve.ops.OperationContext;
+import io.varve.ops.auth.Caller;
+import io.varve.ops.cluster.ClusterStore.Lifetime;
+import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.failover.ClusterEvents;
+import io.varve.ops.failover.VmRecords;
+import io.varve.server.runtime.ServerLog;
+import io.varve.server.takeover.MemoryCluster.State;
+import io.varve.server.takeover.TakeoverRecords.HostReport;
+import io.varve.server.takeover.TakeoverRecords.PoolReport;
+import io.varve.server.takeover.TakeoverRecords.VmState;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assertions;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Whether `h2` fences `h1` and takes the disk of its VM.
+class TakeoverHandlersTest {
+  private static final DiskAddress DISK = DiskAddress.parse("main/a");
+  private static final String MOUNT = "192.0.2.1:0/1";
+
+  @TempDir Path folder;
+  private DecisionBed bed;
+  private MemoryCluster cluster;
+  private FakeCeph ceph;
+  private OperationContext context;
+  private TakeoverHandlers handlers;
+
+  @BeforeEach
+  void open() throws IOException {
+    bed = new DecisionBed(folder);
+    cluster = bed.cluster;
+    bed.failed.disks().create("main", "a", DiskSpec.of(1 << 20));
+    Owners.of(bed.failed).claim(List.of(DISK), "shop");
+    bed.report(new PoolReport("main", Mode.MANUAL, 0, null));
+    ceph = new FakeCeph(folder.resolve("ceph"));
+    InstantSource clock = InstantSource.fixed(Instant.parse("2030-01-01T00:00:00Z"));
+    context =
+        new Dispatcher(
+                new Dispatcher.Environment(
+                    () -> bed.self, folder.resolve("h2"), clock, ceph.environment()))
+            .context(Caller.trusted("ann", Channel.SOCKET), Observer.NONE);
+    handlers =
+        new TakeoverHandlers(
+            new LegacyCopies(cluster, Takeovers.of(bed.self), bed.records, new VmRecords(cluster)),
+            new LocalVms(bed.self, Map.of(), new ServerLog(Assertions::fail)),
+            bed.locks,
+            new ClusterEvents(cluster, clock));
+  }
+
+  @AfterEach
+  void close() {
+    bed.close();
+  }
+
+  private HostTakenOver takeOver(int waitSeconds, String... pools) throws IOException {
+    return handlers.takeOver(new TakeOverHost("h1", false, List.of(pools), waitSeconds), context);
+  }
+
+  private void assertRefused(String code, ThrowingCallable call) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(
+            ApiException.class, e -> assertThat(e.problem().code()).isEqualTo(code));
+    assertThat(Owners.of(bed.self).of(DISK).host().id()).isEqualTo(bed.failedId);
+  }
+
+  private void fenceWith(String script) throws IOException {
+    FakeCeph.install(context.home().resolve(HostFence.POWER_COMMAND), script);
+  }
+
+  private void useCeph(Map<String, String> sessions) throws IOException {
+    bed.report(new PoolReport("main", Mode.MANUAL, 0, "mds.fs:0"));
+    ceph.setSessions(sessions);
+  }
+
+  private void returnAfterTheFirstCheck() {
+    cluster.afterView = () -> cluster.set("h1", State.UP);
+  }
+
+  @Test
+  void theDiskIsFreedAndItsOldGuestIsMarked() throws IOException {
+    assertThat(takeOver(0).disks()).containsExactly(new HostTakenOver.Disk("main/a", false));
+
+    assertThat(Owners.of(bed.self).of(DISK)).isNull();
+    assertThat(bed.records.vms(bed.failedId))
+        .extracting(each -> each.value().state())
+        .containsExactly(VmState.TAKEN);
+    assertThat(cluster.list("events/")).hasSize(1);
+    assertThat(takeOver(0).disks()).isEmpty();
+  }
+
+  @Test
+  void aHostWithoutAReportLosesItsDisksInThisHostsPools() throws IOException {
+    cluster.delete("takeover/hosts/" + bed.failedId);
+
+    assertThat(takeOver(0).disks()).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "alive, host-alive",
+    "no quorum, no-quorum",
+    "two members, not-allowed-here",
+    "itself, usage",
+    "a witness, usage",
+    "on a witness, usage",
+    "other actor, busy"
+  })
+  void nothingIsFencedOrTakenWith(String obstacle, String code) throws IOException {
+    fenceWith(": >\"$0.ran\"");
+    switch (obstacle) {
+      case "alive" -> cluster.set("h1", State.UP);
+      case "no quorum" -> cluster.quorum = false;
+      case "two members" -> cluster.remove("h3");
+      case "itself" -> cluster.put("h1", cluster.hostId(), State.DOWN);
+      case "a witness" -> cluster.set("h1", State.WITNESS);
+      case "on a witness" -> cluster.set("h2", State.WITNESS);
+      default -> cluster.put(TakeoverLocks.running(bed.failedId), "h3", Lifetime.LEASE);
+    }
+
+    assertRefused(code, () -> takeOver(0));
+    assertThat(context.home().resolve("fence.ran")).doesNotExist();
+  }
+
+  @Test
+  void onlyTheRequestedPoolsAreTaken() {
+    assertRefused("takeover-incomplete", () -> takeOver(0, "other"));
+  }
+
+  @Test
+  void aDiskStaysWhileItsHostHasItLocked() throws IOException {
+    Path file = bed.failed.disks().path(DISK);
+    try (FileStorage _ = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER)) {
+      assertRefused("takeover-incomplete", () -> takeOver(0));
+
+      returnAfterTheFirstCheck();
+      assertRefused("host-alive", () -> takeOver(3600));
+    }
+  }
+
+  @Test
+  void aFenceProgramMustSucceed() throws IOException {
+    fenceWith("exit 1");
+    assertRefused("fence-failed", () -> takeOver(0));
+
+    fenceWith("[ \"$*\" = 'h1 192.0.2.1' ]");
+    assertThat(takeOver(0).fencing()).containsExactly("powered off");
+  }
+
+  @Test
+  void aHostOnCephMustBeEvictedOrPoweredOff() throws IOException {
+    useCeph(Map.of());
+    assertRefused("fence-failed", () -> takeOver(0));
+    ceph.deny();
+    assertRefused("fence-failed", () -> takeOver(0));
+
+    fenceWith("exit 0");
+    assertThat(takeOver(0).fencing()).containsExactly("powered off");
+  }
+
+  @Test
+  void anEvictionSparesTheOtherMembersAndCanBeRepeated() throws IOException {
+    useCeph(Map.of(MOUNT, "h1", "192.0.2.3:0/3", "h1"));
+    bed.records.putHost(new UUID(3, 3), new HostReport("h1", List.of(), true, List.of()));
+
+    assertThat(takeOver(0).fencing()).containsExactly("evicted from CephFS");
+    assertThat(takeOver(0).fencing()).containsExactly("evicted from CephFS");
+    assertThat(ceph.calls()).containsOnly("sessions", "add " + MOUNT);
+  }
+
+  @Test
+  void aHostThatHasReturnedIsNotEvicted() throws IOException {
+    useCeph(Map.of(MOUNT, "h1"));
+    returnAfterTheFirstCheck();
+
+    assertRefused("host-alive", () -> takeOver(0));
+    assertThat(ceph.calls()).containsOnly("sessions");
+  }
+
+  @Test
+  void aPlanListsTheFencingAndRunsNone() throws IOException {
+    useCeph(Map.of(MOUNT, "h1"));
+    fenceWith("exit 1");
+
+    TakeoverPlan plan = handlers.plan(new ShowTakeoverPlan("h1"), context);
+
+    assertThat(plan.fencing()).hasSize(3).endsWith("evict it from CephFS", "wait for its locks");
+    assertThat(ceph.calls()).isEmpty();
+  }
+}
