@@ -314,7 +314,7 @@ class FlushOrderTest {
     FutureTask<List<String>> second = new FutureTask<>(this::flush);
     Thread thread = Thread.ofPlatform().daemon().start(second);
     while (thread.isAlive() && thread.getState() != Thread.State.WAITING) {
-      Thread.yield();
+      Thread.onSpinWait();
     }
     assertThat(events).isEmpty();
 
