@@ -6,6 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.StoredValues;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
@@ -15,6 +16,7 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -136,7 +138,7 @@ final class SnapshotPruner {
     }
   }
 
-  void expired(PoolSite site, ClockJumps clock) {
+  void expired(PoolSite site, ClockJumps clock, VmCatalog catalog) {
     Instant now = Objects.requireNonNull(clock.last());
     Map<UUID, Instant> expired = new HashMap<>();
     Set<UUID> disks = new HashSet<>();
@@ -191,14 +193,16 @@ final class SnapshotPruner {
           ScheduleTarget.disksOf(vm).stream()
               .map(disk -> past.getOrDefault(disk, new ArrayList<>()))
               .toList();
-      if (ofVm.size() < 2 || ofVm.stream().allMatch(List::isEmpty)) {
+      if (ofVm.stream().allMatch(List::isEmpty)) {
         continue;
       }
       if (!events.attempt(
-          "VM " + vm.name(), "expired snapshots were not deleted", () -> spareNeeded(vm, ofVm))) {
+          "VM " + vm.name(),
+          "expired snapshots were not deleted",
+          () -> spareNeeded(vm, ofVm, catalog))) {
         ofVm.forEach(List::clear);
       }
-      if (!site.virtual()) {
+      if (!site.virtual() && ofVm.size() > 1) {
         deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
       }
     }
@@ -207,7 +211,10 @@ final class SnapshotPruner {
   }
 
   /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
-  private void spareNeeded(VmView vm, List<List<RetentionCandidate>> due) {
+  private void spareNeeded(VmView vm, List<List<RetentionCandidate>> due, VmCatalog catalog)
+      throws IOException {
+    // A disk in a pool that is not available may need it.
+    catalog.requirePools(vm.name());
     for (String address : ScheduleTarget.disksOf(vm)) {
       Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
 

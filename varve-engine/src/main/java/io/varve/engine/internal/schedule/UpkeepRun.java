@@ -318,7 +318,9 @@ final class UpkeepRun {
       ClockJumps clock = clocks.get(site.row().id());
       if (clock != null) {
         events.attempt(
-            site, "expired snapshots were not deleted", () -> delete.expired(site, clock));
+            site,
+            "expired snapshots were not deleted",
+            () -> delete.expired(site, clock, vms.catalog()));
       }
     }
   }
