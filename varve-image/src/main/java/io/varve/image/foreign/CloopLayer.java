@@ -48,7 +48,9 @@ final class CloopLayer extends ForeignLayer {
         storage,
         "image requires too many offsets, try increasing block size");
     CloopLayer layer = new CloopLayer(storage, block, blocks);
-    for (long i = 0; i < blocks; i++) {
+    // Offsets beyond the end of the file are all zero.
+    long stored = Math.min(blocks, storage.size() / Long.BYTES);
+    for (long i = 0; i < stored; i++) {
       layer.packedLength(i);
     }
     return layer;
@@ -67,16 +69,18 @@ final class CloopLayer extends ForeignLayer {
   private int packedLength(long index) throws IOException {
     long from = fileOffset(index);
     long to = fileOffset(index + 1);
-    require(
-        from >= 0 && to >= from,
-        storage(),
-        "offsets not monotonically increasing at index %d, image file is corrupt"
-            .formatted(index + 1));
-    require(
-        to - from <= 2 * LARGEST_BLOCK,
-        storage(),
-        "invalid compressed block size at index %d, image file is corrupt".formatted(index + 1));
+    if (from < 0 || to < from) {
+      throw corruptAt(index, "offsets not monotonically increasing");
+    }
+    if (to - from > 2 * LARGEST_BLOCK) {
+      throw corruptAt(index, "invalid compressed block size");
+    }
     return (int) (to - from);
+  }
+
+  private IOException corruptAt(long index, String what) {
+    return Refused.corrupt(
+        storage(), "%s at index %d, image file is corrupt".formatted(what, index + 1));
   }
 
   @Override

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// **Threads.** A static method without state.
 public final class ForeignCheck {
+  /// Each missing entry of a VDI's map is a finding, and a header can claim 500 million.
+  private static final int MAX_MISSING_BLOCKS = 1 << 16;
+
   private ForeignCheck() {}
 
   /// The result of a check.
@@ -108,6 +111,10 @@ public final class ForeignCheck {
   }
 
   private static Result vdi(VdiLayer layer, Consumer<String> listener) throws IOException {
+    if (layer.blocksBeyondFile() > MAX_MISSING_BLOCKS) {
+      listener.accept("ERROR: the block map is far beyond the end of the file");
+      return new Result(1, "Invalid argument");
+    }
     BitSet used = new BitSet();
     long corruptions = 0;
     long found = 0;

@@ -21,10 +21,13 @@ import org.jspecify.annotations.Nullable;
 /// and `Disk` elements are parsed, so the XML cannot include external files.
 public final class Ovf {
   private static final long LONGEST = 16 << 20;
-  private static final Pattern COMMENT = Pattern.compile("<!--.*?-->", Pattern.DOTALL);
+  private static final int MAX_DISKS = 1024;
+
+  // No pattern may search the rest of the text from many starts, which takes quadratic time.
+  private static final Pattern COMMENT = Pattern.compile("<!--.*?(?:-->|\\z)", Pattern.DOTALL);
   private static final Pattern ELEMENT = Pattern.compile("<(?:[\\w.-]+:)?(File|Disk)\\s([^<>]*)>");
   private static final Pattern ATTRIBUTE =
-      Pattern.compile("(?:[\\w.-]+:)?([\\w.-]+)\\s*=\\s*(?:\"([^\"]*)\"|'([^']*)')");
+      Pattern.compile("(?<![\\w.-])([\\w.-]++)\\s*=\\s*(?:\"([^\"]*)\"|'([^']*)')");
 
   private static final Pattern NUMBERED = Pattern.compile("&#(?:x(\\p{XDigit}{1,6})|(\\d{1,7}));");
 
@@ -110,14 +113,19 @@ public final class Ovf {
     if (length > LONGEST) {
       throw new CorruptImageException(file.name() + ": the description has " + length + " bytes");
     }
-    return disks(DeclaredText.ofXml(TarEntries.read(file, at, (int) length)));
+    List<Disk> disks = disks(DeclaredText.ofXml(TarEntries.read(file, at, (int) length)));
+    if (disks.size() > MAX_DISKS) {
+      throw new CorruptImageException(
+          "%s: the description lists more than %d disks".formatted(file.name(), MAX_DISKS));
+    }
+    return disks;
   }
 
   static List<Disk> disks(String xml) {
     Map<String, Map<String, String>> files = new HashMap<>();
     List<Disk> disks = new ArrayList<>();
     Matcher elements = ELEMENT.matcher(COMMENT.matcher(xml).replaceAll(""));
-    while (elements.find()) {
+    while (disks.size() <= MAX_DISKS && elements.find()) {
       Map<String, String> values = attributes(elements.group(2));
       if (elements.group(1).equals("File")) {
         files.put(values.getOrDefault("id", ""), values);

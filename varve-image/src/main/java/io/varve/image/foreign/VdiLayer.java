@@ -151,6 +151,11 @@ final class VdiLayer extends GrowingLayer {
     return blocks;
   }
 
+  /// The number of entries of the block map that the file lacks, if positive.
+  long blocksBeyondFile() throws IOException {
+    return blocks - Math.max(0, storage().size() - tableOffset) / Integer.BYTES;
+  }
+
   /// Describes what is missing from a truncated file; null if the file is complete.
   @Nullable String lost() throws IOException {
     long length = (storage().size() + 511) & -512L;

@@ -23,6 +23,10 @@ final class VhdxRegions {
   private static final int SIGNATURE = 0x69676572;
   private static final int MOST = 2047;
   private static final int ENTRY = 32;
+
+  /// Offsets within a region are added to this, also beyond the region's stated length.
+  private static final long MAX_OFFSET = 1L << 62;
+
   private static final UUID BAT = UUID.fromString("2dc27766-f623-4200-9d64-115e9bfd4a08");
   private static final UUID METADATA = UUID.fromString("8b7ca206-4790-4b9a-b8fe-575f050f886e");
 
@@ -99,7 +103,7 @@ final class VhdxRegions {
   }
 
   private void take(long offset, long length) throws IOException {
-    if (offset < 0 || offset > Long.MAX_VALUE - length) {
+    if (offset < 0 || offset > MAX_OFFSET) {
       throw Refused.invalid(file, "a region of the VHDX has an invalid offset");
     }
     requireFree(offset, length);

@@ -26,6 +26,10 @@ final class VmdkLayer extends GrowingLayer {
   private static final long EMBEDDED_AT = 0x200;
 
   private static final int MOST_TYPE = 127;
+  private static final long MAX_SIZE = 1L << 62;
+
+  /// A grain is copied from the parent in one piece.
+  private static final int MAX_COPIED_GRAIN = 16 << 20;
 
   private final VmdkInfo info;
   private final List<VmdkExtent> extents;
@@ -117,6 +121,10 @@ final class VmdkLayer extends GrowingLayer {
       } catch (IOException | RuntimeException e) {
         file.close();
         throw e;
+      }
+      // A sparse extent has the size that its header states, whatever the descriptor says.
+      if (extents.getLast().size() > MAX_SIZE - start) {
+        throw Refused.invalid(storage, "the extents of the VMDK have more than 4 EiB");
       }
     }
     return type;
@@ -229,6 +237,10 @@ final class VmdkLayer extends GrowingLayer {
   /// Reads the current content of an unallocated grain, padded with zeros beyond the end of the
   /// disk.
   private ByteBuffer shown(VmdkExtent extent, long first, Below below) throws IOException {
+    if (extent.grainBytes() > MAX_COPIED_GRAIN) {
+      throw Refused.unsupported(
+          storage(), "an overlay with grains of more than 16 MiB is read, and not written");
+    }
     ByteBuffer grain = ByteBuffer.allocate((int) extent.grainBytes());
     if (piece(first, 1).kind() == ExtentKind.NONE) {
       below.read(
