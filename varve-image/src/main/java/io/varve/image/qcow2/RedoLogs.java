@@ -17,6 +17,7 @@ import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -179,10 +180,19 @@ public final class RedoLogs {
     }
   }
 
+  /// Null if the log is damaged there.
+  private static @Nullable Path layerOf(RedoHeader log) {
+    try {
+      return Path.of(log.path());
+    } catch (InvalidPathException _) {
+      return null;
+    }
+  }
+
   /// True if the layer still names the log.
   private static boolean isPending(RedoHeader log) throws IOException {
-    Path layer = Path.of(log.path());
-    if (!Files.exists(layer)) {
+    Path layer = layerOf(log);
+    if (layer == null || !Files.exists(layer)) {
       return false;
     }
     try (FileStorage file = FileStorage.open(layer, FileAccess.READ_ONLY, LockMode.NONE)) {
@@ -210,7 +220,7 @@ public final class RedoLogs {
   }
 
   private boolean isDeleted(RedoHeader log) throws IOException {
-    Path layer = Path.of(log.path());
+    Path layer = layerOf(log);
     Path nearest = layer;
     while (nearest != null && Files.notExists(nearest)) {
       nearest = nearest.getParent();

@@ -124,6 +124,11 @@ final class BitmapLoader {
           "Could not read bitmap_table table from image for bitmap '%s'",
           entry, "tables longer than the file");
     }
+    if (entry.tableOffset() > Long.MAX_VALUE - bytes) {
+      throw unreadable(
+          "Could not read bitmap_table table from image for bitmap '%s': Input/output error",
+          entry, "one that ends beyond any file");
+    }
     ByteBuffer raw = ByteBuffer.allocate((int) bytes);
     storage.read(entry.tableOffset(), raw);
     long[] table = new long[entry.tableEntries()];

@@ -3,6 +3,7 @@ package io.varve.image.qcow2.metadata;
 
 import java.util.Collections;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /// A sparse set of host cluster indexes, such as those that hold metadata. It stores ranges, so
@@ -38,8 +39,11 @@ public final class ClusterSet {
   /// Adds those of these clusters that another set has.
   public void addCommon(ClusterSet other, long first, long count) {
     for (long hit = other.first(first, count); hit >= 0; ) {
-      add(hit);
-      hit = other.first(hit + 1, first + count - hit - 1);
+      long end =
+          Math.min(
+              first + count, Objects.requireNonNull(other.stretches.floorEntry(hit)).getValue());
+      add(hit, end - hit);
+      hit = other.first(end, first + count - end);
     }
   }
 

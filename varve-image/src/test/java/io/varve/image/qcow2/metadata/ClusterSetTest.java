@@ -3,9 +3,11 @@ package io.varve.image.qcow2.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Map;
 import java.util.Random;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ClusterSetTest {
   @Test
@@ -52,5 +54,19 @@ class ClusterSetTest {
     assertThat(set.contains(777L << 20)).isTrue();
     assertThat(set.contains((777L << 20) + 1)).isFalse();
     assertThat(set.first((1L << 50) - 100, 200)).isEqualTo(1L << 50);
+  }
+
+  /// Thousands of snapshots may name the same huge L1 table.
+  @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void addsCommonClustersByWholeRanges() {
+    ClusterSet other = new ClusterSet();
+    other.add(0, 5);
+    other.add(10, 1L << 40);
+    ClusterSet common = new ClusterSet();
+
+    common.addCommon(other, 3, 1L << 40);
+
+    assertThat(common.stretches()).isEqualTo(Map.of(3L, 5L, 10L, 3 + (1L << 40)));
   }
 }

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.image.qcow2;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.image.CorruptImageException;
+import io.varve.image.qcow2.format.BitmapDirectoryEntry;
+import io.varve.image.storage.MemoryStorage;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Test;
+
+/// Small images that once caused an unchecked exception.
+class HostileQcow2Test {
+  private final MemoryStorage file = new MemoryStorage("image");
+
+  private ByteBuffer content() {
+    return ByteBuffer.wrap(file.toByteArray());
+  }
+
+  @Test
+  void refusesABitmapTableThatEndsBeyondTheLastOffset() throws IOException {
+    Qcow2Create.create(file, Qcow2CreateOptions.ofSize(128 << 20).withClusterBits(9));
+    try (Qcow2Layer layer = Qcow2Layer.open(file.reopen(false), Qcow2Options.readWrite())) {
+      layer.bitmaps().add("changes", 512, true);
+    }
+    int name = new String(content().array(), ISO_8859_1).lastIndexOf("changes");
+    file.write(
+        name - BitmapDirectoryEntry.FIXED_LENGTH,
+        ByteBuffer.allocate(Long.BYTES).putLong(0, Long.MAX_VALUE - 511));
+
+    assertThatThrownBy(() -> Qcow2Layer.open(file, Qcow2Options.readOnly()))
+        .isInstanceOf(CorruptImageException.class);
+  }
+}
