@@ -145,7 +145,11 @@ final class LiveCopy {
     ByteBuffer block = blocks.readBlock(word);
     int count = PageCodec.runCount(block, word);
     for (int run = 0; run < count; run++) {
-      PageCodec.putEntry(block, run, copy(PageCodec.entry(block, run), 0));
+      long entry = PageCodec.entry(block, run);
+      if (SideWord.isReference(entry)) {
+        throw new SideFileDamage("run %d in block %d".formatted(run, SideWord.block(word)));
+      }
+      PageCodec.putEntry(block, run, copy(entry, 0));
     }
     return to.blocks().append(SideWord.RUNS, block);
   }

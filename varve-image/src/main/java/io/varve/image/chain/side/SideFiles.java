@@ -39,6 +39,10 @@ final class SideFiles implements Closeable {
       if (pages == null) {
         throw new SideFileDamage("the pages are missing");
       }
+      // Compaction allocates memory for each block that the records cover.
+      if (log.slots().blocks() > pages.size() / BlockFile.BLOCK) {
+        throw new SideFileDamage(pages.name() + ": it is shorter than its records state");
+      }
       return new SideFiles(log, BlockFile.open(pages, log.generation(), log.slots().blocks()));
     } catch (IOException | RuntimeException e) {
       if (pages != null) {
