@@ -141,6 +141,15 @@ final class ClientHandshake implements Closeable {
     return StandardCharsets.UTF_8.decode(bytes).toString();
   }
 
+  /// A name from the server, which the client must be able to send back.
+  private String name(ByteBuffer bytes) throws ProtocolException {
+    String name = text(bytes);
+    if (name.getBytes(StandardCharsets.UTF_8).length > Greeting.LONGEST_TEXT) {
+      throw new ProtocolException(server + ": a name from the server is too long");
+    }
+    return name;
+  }
+
   /// The names of all exports, with their descriptions.
   List<Exports.Listed> list() throws IOException {
     ask(Option.LIST, ByteBuffer.allocate(0));
@@ -157,9 +166,9 @@ final class ClientHandshake implements Closeable {
       if (length < 0 || length > data.remaining()) {
         throw new ProtocolException(server + ": invalid name in the server's export list");
       }
-      ByteBuffer name = data.slice(data.position(), length);
+      String name = name(data.slice(data.position(), length));
       data.position(data.position() + length);
-      all.add(new Exports.Listed(text(name), text(data)));
+      all.add(new Exports.Listed(name, text(data)));
     }
   }
 

@@ -369,7 +369,7 @@ public final class NbdClient implements Storage {
     long from = blocks.down(position);
     long asked = Math.min(blocks.up(position + length, details.size()) - from, most);
     Export.StatusSink inside = from == position ? sink : new Behind(position - from, sink);
-    request(() -> lines.use(new Status(from, asked, number, inside)));
+    request(() -> lines.use(new Status(from, asked, details.size(), number, inside)));
   }
 
   /// Leaves out what lies before the range that a caller means.
@@ -398,7 +398,11 @@ public final class NbdClient implements Storage {
     private final Export.StatusSink sink;
     private boolean told;
 
-    Status(long position, long length, int context, Export.StatusSink sink) {
+    /// Bytes from the end of the last extent to the end of the disk.
+    private long left;
+
+    Status(long position, long length, long size, int context, Export.StatusSink sink) {
+      this.left = size - position;
       this.position = position;
       this.length = length;
       this.context = context;
@@ -415,7 +419,10 @@ public final class NbdClient implements Storage {
         return true;
       }
       told = true;
-      return sink.stretch(stretch, flags);
+      // The last extent may end beyond the request, but none beyond the disk.
+      long inside = Math.min(stretch, left);
+      left -= inside;
+      return inside > 0 && sink.stretch(inside, flags);
     }
 
     @Override
