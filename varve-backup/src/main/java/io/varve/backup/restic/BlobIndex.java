@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -113,7 +114,8 @@ public final class BlobIndex {
       parser.nextToken();
       for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
         if (field.equals("packs")) {
-          Json.forEach(parser, () -> decodePack(parser.readValueAsTree(), blobs));
+          Json.forEach(
+              parser, JsonToken.START_OBJECT, () -> decodePack(parser.readValueAsTree(), blobs));
         } else {
           parser.skipChildren();
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
+import io.varve.backup.store.ObjectStore;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -97,7 +98,9 @@ public final class BlobReader {
       blobs.sort(Comparator.comparingLong(Blob::offset));
       int start = 0;
       for (int i = 1; i <= blobs.size(); i++) {
-        if (i == blobs.size() || blobs.get(i).offset() > blobs.get(i - 1).end() + LARGEST_GAP) {
+        if (i == blobs.size()
+            || blobs.get(i).offset() > blobs.get(i - 1).end() + LARGEST_GAP
+            || blobs.get(i).end() - blobs.get(start).offset() > ObjectStore.LARGEST_OBJECT) {
           readRun(blobs.subList(start, i), found);
           start = i;
         }

@@ -68,7 +68,9 @@ public final class Json {
   }
 
   /// Calls `element` with the parser at each element of the current array, which may be null.
-  static void forEach(JsonParser parser, Runnable element) {
+  ///
+  /// @param kind the first token of each element
+  static void forEach(JsonParser parser, JsonToken kind, Runnable element) {
     if (parser.currentToken() == JsonToken.VALUE_NULL) {
       return;
     }
@@ -76,6 +78,9 @@ public final class Json {
       throw new IllegalArgumentException("an array is missing");
     }
     while (parser.nextToken() != JsonToken.END_ARRAY) {
+      if (parser.currentToken() != kind) {
+        throw new IllegalArgumentException("an array has an element of another type");
+      }
       element.run();
     }
   }

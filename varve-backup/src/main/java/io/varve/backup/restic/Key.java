@@ -36,6 +36,9 @@ public final class Key {
   /// A key file is not authenticated, and must not exhaust the heap.
   private static final long SCRYPT_MEMORY_LIMIT = 512 << 20;
 
+  /// For `N * r * p`: 85 times the work of Varve's own key files.
+  private static final long SCRYPT_WORK_LIMIT = 1 << 26;
+
   private static final SecureRandom RANDOM = new SecureRandom();
 
   /// 32 bytes for encryption, then `k` and `r` of Poly1305-AES.
@@ -168,13 +171,14 @@ public final class Key {
     JsonNode json = Json.MAPPER.readTree(file);
     int n = (int) Json.number(json, "N", 1 << 24);
     int r = (int) Json.number(json, "r", 64);
-    if (!Json.text(json, "kdf").equals("scrypt") || 128L * n * r > SCRYPT_MEMORY_LIMIT) {
+    int p = (int) Json.number(json, "p", 1024);
+    if (!Json.text(json, "kdf").equals("scrypt")
+        || 128L * n * r > SCRYPT_MEMORY_LIMIT
+        || (long) n * r * p > SCRYPT_WORK_LIMIT) {
       throw new IllegalArgumentException("its key derivation is not supported");
     }
     byte[] data = base64(json, "data");
-    byte[] plain =
-        derive(password, base64(json, "salt"), n, r, (int) Json.number(json, "p", 1024))
-            .open(data, 0, data.length);
+    byte[] plain = derive(password, base64(json, "salt"), n, r, p).open(data, 0, data.length);
     if (plain == null) {
       return null;
     }

@@ -42,6 +42,7 @@ public final class ResticRepository {
   private static final int VERSION = 2;
   private static final byte COMPRESSED = 2;
   private static final int PARALLEL_READS = 4;
+  private static final int LARGEST_CHUNK = 16 << 20;
 
   private final ObjectStore store;
   private final Key key;
@@ -329,12 +330,22 @@ public final class ResticRepository {
     byte[] plain = key.open(buffer, offset, blob.length());
     try {
       if (plain != null && blob.plainLength() != 0) {
-        plain = Zstd.decompress(plain, blob.plainLength());
+        plain = decompress(plain, blob.plainLength());
       }
-    } catch (ZstdException _) {
+    } catch (ZstdException | IOException _) {
       // The caller reports the blob as damaged.
       return null;
     }
     return plain != null && Id.of(plain).equals(blob.id()) ? plain : null;
+  }
+
+  private static byte[] decompress(byte[] compressed, int length) throws IOException {
+    if (length <= LARGEST_CHUNK) {
+      return Zstd.decompress(compressed, length);
+    }
+    // The index may overstate the length, so allocate only as data arrives.
+    try (InputStream in = new ZstdInputStreamNoFinalizer(new ByteArrayInputStream(compressed))) {
+      return in.readNBytes(length);
+    }
   }
 }

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
 
 /// A tree blob that contains only files. It is streamed, because a disk may have a million chunks.
 ///
@@ -79,7 +80,7 @@ public record Tree(Map<String, File> files) {
       parser.nextToken();
       for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
         if (field.equals("nodes")) {
-          Json.forEach(parser, () -> decodeNode(parser, files));
+          Json.forEach(parser, JsonToken.START_OBJECT, () -> decodeNode(parser, files));
         } else {
           parser.skipChildren();
         }
@@ -96,7 +97,9 @@ public record Tree(Map<String, File> files) {
       switch (field) {
         case "name" -> name = parser.getString();
         case "size" -> size = parser.getLongValue();
-        case "content" -> Json.forEach(parser, () -> content.add(Id.parse(parser.getString())));
+        case "content" ->
+            Json.forEach(
+                parser, JsonToken.VALUE_STRING, () -> content.add(Id.parse(parser.getString())));
         default -> parser.skipChildren();
       }
     }
