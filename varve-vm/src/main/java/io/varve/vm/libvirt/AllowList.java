@@ -109,7 +109,7 @@ final class AllowList {
       cpu/maxphysaddr mode bits limit
       cpu/numa
       cpu/numa/cell id cpus=[\\d,^-]+ memory unit memAccess
-      clock offset adjustment basis timezone=[\\w+-]+(/[\\w+-]+)*
+      clock offset adjustment basis timezone=[\\w+-]+(/[\\w+-]+){0,8}
       clock/timer name tickpolicy present track frequency mode
       on_poweroff #!destroy|restart|preserve
       on_reboot #!destroy|restart|preserve
