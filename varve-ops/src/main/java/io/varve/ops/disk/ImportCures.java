@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -22,13 +23,14 @@ import org.jspecify.annotations.Nullable;
 /// How a file that is no image for Varve becomes one, or where the image is instead.
 final class ImportCures {
   private static final Pattern DISK_OF_VMX =
-      Pattern.compile("(?m)^[^#\\n]*fileName\\s*=\\s*\"([^\"]+\\.vmdk)\"");
+      Pattern.compile("(?md)^[^#\\n]*fileName\\s*=\\s*\"([^\"]+\\.vmdk)\"");
   private static final Pattern DISK_OF_VBOX =
-      Pattern.compile("<HardDisk [^>]*location=\"([^\"]+)\"");
+      Pattern.compile("<HardDisk [^<>]*location=\"([^\"]+)\"");
   private static final int LONGEST_TEXT = 1 << 20;
   private static final Pattern PAGE =
       Pattern.compile("(?is)<(!doctype|html|head|body|(\\?xml[^>]*>\\s*<)?error)\\b");
   private static final int SECTOR = 512;
+  private static final int LONGEST_PATH = 4096;
   private static final Pattern ARCHIVE = Pattern.compile("(?i).*\\.(tar\\.\\w+|t[gx]z|tbz2?)");
 
   /// The data of a VMDK beside its descriptor: of VMware Workstation in pieces of 2 GB, of ESXi
@@ -70,6 +72,7 @@ final class ImportCures {
               Ovf.ofDescription(storage).stream()
                   .map(Ovf.Disk::file)
                   .filter(Objects::nonNull)
+                  .filter(ImportCures::isFileName)
                   .map(name -> Files.exists(file.resolveSibling(name)) ? name : Ovf.decoded(name)));
       case VMX -> named(file, disksIn(storage, DISK_OF_VMX));
       case VBOX -> named(file, disksIn(storage, DISK_OF_VBOX));
@@ -113,6 +116,7 @@ final class ImportCures {
     String names =
         disks
             .filter(Objects::nonNull)
+            .filter(ImportCures::isFileName)
             .map(disk -> ShellWord.of(file.resolveSibling(String.valueOf(disk))))
             .collect(Collectors.joining(", "));
     return names.isEmpty()
@@ -163,6 +167,14 @@ final class ImportCures {
     try (InputStream in = Files.newInputStream(descriptor)) {
       String text = new String(in.readNBytes(LONGEST_TEXT), StandardCharsets.UTF_8);
       return text.contains("\"" + name + "\"") ? descriptor : null;
+    }
+  }
+
+  private static boolean isFileName(String name) {
+    try {
+      return name.length() <= LONGEST_PATH && Path.of(name).getNameCount() > 0;
+    } catch (InvalidPathException _) {
+      return false;
     }
   }
 }
