@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.journal;
 
+import io.varve.engine.internal.pool.MalformedValueException;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -8,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// The arguments of an intent, as the journal stores them: one `key=value` per line, with
@@ -49,14 +51,16 @@ public final class Args {
   public String text(String key) {
     String value = textOrNull(key);
     if (value == null) {
-      throw new IllegalStateException("the journal names no " + key + ": " + values);
+      throw new MalformedValueException("the journal names no " + key + ": " + values, null);
     }
     return value;
   }
 
   public @Nullable String textOrNull(String key) {
     String value = values.get(key);
-    return value == null ? null : URLDecoder.decode(value, StandardCharsets.UTF_8);
+    return value == null
+        ? null
+        : parse(key, () -> URLDecoder.decode(value, StandardCharsets.UTF_8));
   }
 
   /// Returns true if both have this key, with the same value.
@@ -65,20 +69,21 @@ public final class Args {
   }
 
   public UUID id(String key) {
-    return UUID.fromString(text(key));
+    String value = text(key);
+    return parse(key, () -> UUID.fromString(value));
   }
 
   public @Nullable UUID idOrNull(String key) {
-    String value = textOrNull(key);
-    return value == null ? null : UUID.fromString(value);
+    return values.containsKey(key) ? id(key) : null;
   }
 
   public List<UUID> ids(String key) {
-    return list(key).stream().map(UUID::fromString).toList();
+    return list(key).stream().map(each -> parse(key, () -> UUID.fromString(each))).toList();
   }
 
   public long number(String key) {
-    return Long.parseLong(text(key));
+    String value = text(key);
+    return parse(key, () -> Long.parseLong(value));
   }
 
   public boolean flag(String key) {
@@ -88,5 +93,14 @@ public final class Args {
   public List<String> list(String key) {
     String value = text(key);
     return value.isEmpty() ? List.of() : List.of(value.split(" "));
+  }
+
+  private <T> T parse(String key, Supplier<T> parser) {
+    try {
+      return parser.get();
+    } catch (IllegalArgumentException e) {
+      throw new MalformedValueException(
+          "the journal has an invalid " + key + ": " + values.get(key), e);
+    }
   }
 }

@@ -72,6 +72,9 @@ public final class Problems {
               "Check the home directory (--home) and its free space. The files of the pools are not"
                   + " affected, and a rescan rebuilds the catalog from them.",
               e);
+      case MalformedValueException _ ->
+          new DamagedException(
+              ProblemCode.CATALOG, message, "Rebuild the metadata: varve pool rescan POOL.", e);
       case IOException io -> ofIo(io, message);
       default -> internal(e);
     };

@@ -4,9 +4,15 @@ package io.varve.engine.internal.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.pool.MalformedValueException;
+import io.varve.engine.internal.pool.Problems;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class ArgsTest {
   @Test
@@ -36,7 +42,15 @@ final class ArgsTest {
   @Test
   void saysWhatTheJournalLacks() {
     assertThatThrownBy(() -> Args.decode("a=1\n").text("b"))
-        .isInstanceOf(IllegalStateException.class)
+        .isInstanceOf(MalformedValueException.class)
         .hasMessageContaining("no b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"disk=1-2-3-4-x", "disk=%", "other=1"})
+  void aMalformedValueIsDamage(String stored) {
+    assertThatThrownBy(() -> Problems.guard(() -> Args.decode(stored).id("disk")))
+        .isInstanceOfSatisfying(
+            DamagedException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.CATALOG));
   }
 }
