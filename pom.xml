@@ -36,6 +36,7 @@
     <module>varve-ops</module>
     <module>varve-server</module>
     <module>varve-cli</module>
+    <module>varve-fuzz</module>
     <module>varve-dist</module>
     <module>varve-tests</module>
   </modules>
@@ -54,6 +55,7 @@
     <httpcore.version>5.4.3</httpcore.version>
     <jackson.annotations.version>2.22</jackson.annotations.version>
     <jackson.version>3.2.4</jackson.version>
+    <jazzer.version>0.30.0</jazzer.version>
     <jetty.version>12.1.15</jetty.version>
     <jsonschema.version>3.0.9</jsonschema.version>
     <jspecify.version>1.0.1</jspecify.version>
