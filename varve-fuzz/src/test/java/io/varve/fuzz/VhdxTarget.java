@@ -45,7 +45,7 @@ final class VhdxTarget extends ForeignTarget {
   private static void seal(Storage image, long at, int length) throws IOException {
     ByteBuffer bytes = SparseFiles.read(image, at, length).order(ByteOrder.LITTLE_ENDIAN);
     CRC32C crc = new CRC32C();
-    crc.update(bytes.putInt(4, 0).array());
+    crc.update(bytes.putInt(4, 0).duplicate());
     image.write(at, bytes.putInt(4, (int) crc.getValue()).limit(8));
   }
 
@@ -66,7 +66,7 @@ final class VhdxTarget extends ForeignTarget {
     for (int header : HEADERS) {
       file.putLong(header + 48, 1).putLong(header + 56, 2);
     }
-    long place = image.length - UNIT;
+    long place = (long) image.length - UNIT;
     file.position(LOG).putInt(LOG_ENTRY).putInt(0).putInt(2 * UNIT).putInt(0).putLong(7);
     file.putLong(2).putLong(1).putLong(2).putLong(image.length).putLong(image.length);
     file.put("desc".getBytes(UTF_8)).putInt(1).putLong(1).putLong(place).putLong(7);

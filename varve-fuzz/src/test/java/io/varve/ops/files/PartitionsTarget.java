@@ -31,6 +31,12 @@ public final class PartitionsTarget implements FuzzTarget {
     return disk.put(8 * sector, "XFSB".getBytes(UTF_8));
   }
 
+  private static byte[] encode(ByteBuffer disk) {
+    byte[] bytes = new byte[disk.capacity()];
+    disk.get(0, bytes);
+    return SparseFiles.encode(bytes);
+  }
+
   private static void entry(ByteBuffer disk, int record, int index, int type, int first) {
     int at = record + 446 + 16 * index;
     disk.put(at + 4, (byte) type).putInt(at + 8, first).putInt(at + 12, 4);
@@ -44,7 +50,7 @@ public final class PartitionsTarget implements FuzzTarget {
     entry(disk, 16 * sector, 0, 0x83, 1);
     entry(disk, 16 * sector, 1, 0x05, 8);
     entry(disk, 24 * sector, 0, 0x8e, 1);
-    return SparseFiles.encode(disk.array());
+    return encode(disk);
   }
 
   private static byte[] gpt(int sector) {
@@ -54,7 +60,7 @@ public final class PartitionsTarget implements FuzzTarget {
     disk.position(sector + 72).putLong(2).putInt(4).putInt(128);
     disk.putLong(2 * sector, 1).putLong(2 * sector + 32, 8);
     disk.putLong(2 * sector + 256, 1).putLong(2 * sector + 288, 16);
-    return SparseFiles.encode(disk.array());
+    return encode(disk);
   }
 
   @Override

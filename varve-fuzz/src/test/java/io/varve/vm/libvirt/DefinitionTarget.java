@@ -38,7 +38,7 @@ public final class DefinitionTarget implements FuzzTarget {
       <clock offset='timezone' timezone='Europe/Paris'/><seclabel type='dynamic'/>
       <features><hyperv><stimer state='on'><direct state='on'/></stimer></hyperv></features>
       <qemu:commandline><qemu:arg value='/x'/></qemu:commandline>
-      <devices><emulator>/usr/bin/kvm</emulator>%s
+      <devices><emulator>/usr/bin/kvm</emulator>DEVICES
       <disk device='cdrom'><source file='/iso'/><target dev='sda'/><readonly/></disk>
       <interface type='network'><mac address='52:54:00:00:00:01'/><source network='n'/></interface>
       <serial type='pty'><source path='/dev/pts/1'/><log file='/log'/></serial>
@@ -79,7 +79,7 @@ public final class DefinitionTarget implements FuzzTarget {
   }
 
   private static byte[] domain(String prolog, String devices) {
-    return (prolog + DOMAIN.formatted(devices)).getBytes(UTF_8);
+    return (prolog + DOMAIN.replace("DEVICES", devices)).getBytes(UTF_8);
   }
 
   @Override

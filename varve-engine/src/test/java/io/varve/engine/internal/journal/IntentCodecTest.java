@@ -2,8 +2,9 @@
 package io.varve.engine.internal.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.internal.pool.MalformedValueException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
@@ -54,8 +55,8 @@ final class IntentCodecTest {
 
   @Test
   void refusesToGuess() {
-    assertThatIllegalStateException()
-        .isThrownBy(() -> IntentCodec.read(All.class, Args.decode("name=n\n")))
-        .withMessageContaining("no id");
+    assertThatThrownBy(() -> IntentCodec.read(All.class, Args.decode("name=n\n")))
+        .isInstanceOf(MalformedValueException.class)
+        .hasMessageContaining("no id");
   }
 }

@@ -30,6 +30,7 @@ import java.util.stream.Stream;
 public final class ChecksumsTarget implements FuzzTarget {
   private final PoolFixture pool;
   private final Path directory;
+  private final List<Path> files;
 
   public ChecksumsTarget(Sandbox sandbox) throws IOException {
     pool =
@@ -41,15 +42,16 @@ public final class ChecksumsTarget implements FuzzTarget {
               Integrity.of(varve).update(ScrubSpec.of(PoolFixture.POOL));
             });
     directory = pool.directory().resolve(PoolSite.CHECKSUMS);
+    try (Stream<Path> stored = Files.list(directory)) {
+      files = stored.sorted().toList();
+    }
   }
 
   @Override
   public List<Seed> seeds() throws IOException {
     List<Seed> seeds = new ArrayList<>();
-    try (Stream<Path> files = Files.list(directory)) {
-      for (Path file : files.sorted().toList()) {
-        seeds.add(Seed.valid("layer-" + seeds.size(), Files.readAllBytes(file)));
-      }
+    for (Path file : files) {
+      seeds.add(Seed.valid("layer-" + seeds.size(), Files.readAllBytes(file)));
     }
     return seeds;
   }
@@ -74,7 +76,7 @@ public final class ChecksumsTarget implements FuzzTarget {
     }
     BlockChecksums.decode(ByteBuffer.wrap(checksums.without(RangeSet.of(0, 1)).encode()));
     Path file = directory.resolve(checksums.header().layer().toString());
-    if (!Files.exists(file)) {
+    if (!files.contains(file)) {
       trial.refused("the pool has no such layer");
       return;
     }
@@ -82,8 +84,6 @@ public final class ChecksumsTarget implements FuzzTarget {
       Files.write(file, input);
       trial.attempt(() -> transfer(varve));
       Integrity.of(varve).scrub(ScrubSpec.of(PoolFixture.POOL));
-    } finally {
-      pool.restore().close();
     }
   }
 

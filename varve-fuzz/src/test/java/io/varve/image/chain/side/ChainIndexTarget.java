@@ -111,10 +111,10 @@ public final class ChainIndexTarget implements FuzzTarget {
   @Override
   public void run(byte[] input, Trial trial) throws IOException {
     List<MemoryStorage> files = SparseFiles.decode(input);
-    ByteBuffer records = content(files.get(0));
-    ByteBuffer pages = content(files.get(1));
-    sealPages(pages);
-    sealRecords(records, pages);
+    byte[] records = content(files.get(0));
+    byte[] pages = content(files.get(1));
+    sealPages(ByteBuffer.wrap(pages));
+    sealRecords(ByteBuffer.wrap(records), ByteBuffer.wrap(pages));
     store(records, pages);
     trial.attempt(() -> read(trial));
     store(records, pages);
@@ -126,14 +126,16 @@ public final class ChainIndexTarget implements FuzzTarget {
     }
   }
 
-  private static ByteBuffer content(Storage file) throws IOException {
-    return SparseFiles.read(file, 0, Math.clamp(file.size(), BlockFile.BLOCK, MAX_FILE));
+  private static byte[] content(Storage file) throws IOException {
+    byte[] bytes = new byte[Math.clamp(file.size(), BlockFile.BLOCK, MAX_FILE)];
+    file.read(0, ByteBuffer.wrap(bytes));
+    return bytes;
   }
 
-  private void store(ByteBuffer records, ByteBuffer pages) throws IOException {
+  private void store(byte[] records, byte[] pages) throws IOException {
     Sandbox.empty(index);
-    Files.write(index.resolve(family.recordsName()), records.array());
-    Files.write(index.resolve(family.pagesName(FAMILY)), pages.array());
+    Files.write(index.resolve(family.recordsName()), records);
+    Files.write(index.resolve(family.pagesName(FAMILY)), pages);
   }
 
   private void read(Trial trial) throws IOException {
