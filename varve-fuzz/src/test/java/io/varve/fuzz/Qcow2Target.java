@@ -123,13 +123,14 @@ final class Qcow2Target implements FuzzTarget {
       throws IOException {
     try (Qcow2Layer layer = Qcow2Layer.open(image, options)) {
       trial.attempt(() -> Layers.write(layer));
+      // An image with bitmaps refuses to apply a snapshot.
+      for (BitmapState bitmap : layer.bitmaps().list().stream().limit(MAX_ITEMS).toList()) {
+        trial.attempt(() -> layer.bitmaps().remove(bitmap.name()));
+      }
       if (!layer.snapshots().list().isEmpty()) {
         trial.attempt(() -> layer.snapshots().create("new", Instant.EPOCH));
         trial.attempt(() -> layer.snapshots().applyAt(0));
         trial.attempt(() -> layer.snapshots().deleteAt(0));
-      }
-      for (BitmapState bitmap : layer.bitmaps().list().stream().limit(1).toList()) {
-        trial.attempt(() -> layer.bitmaps().remove(bitmap.name()));
       }
       if (layer.snapshots().list().isEmpty() && layer.size() < 1L << 30) {
         trial.attempt(() -> layer.resize(layer.size() + (1 << 20), Below.NOTHING));
