@@ -19,9 +19,12 @@ import java.util.regex.Pattern;
 
 /// All that the peer sends to one of the four roles of the replication protocol.
 final class ReplicationTarget implements FuzzTarget {
-  /// How a role reports an unchecked exception to its peer.
+  /// How a role reports an unchecked exception to its peer. An `IllegalArgumentException` has no
+  /// cure, and otherwise only the refusal of a range has none.
   private static final Pattern CAUGHT =
-      Pattern.compile("refused (IO_ERROR internal\\+error\\S*|INVALID_REQUEST \\S+ %\n)");
+      Pattern.compile(
+          "refused IO_ERROR internal\\+error\\S*"
+              + "|refused INVALID_REQUEST (?!\\S+are\\+outside\\+the\\+snapshot)\\S+ %\n");
 
   private static final Pattern REFUSAL = Pattern.compile("refused [A-Z_]+ \\S+");
   private static final int MAX_OUTPUT = 4 << 20;

@@ -18,6 +18,7 @@ import java.nio.ByteBuffer;
 final class VhdxLogEntry {
   private static final int DATA = 0x61746164;
   private static final int FIRST_DESCRIPTOR = 64;
+  private static final long MAX_LENGTH = 1L << 62;
 
   private final Storage file;
   private final VhdxHeader header;
@@ -34,6 +35,9 @@ final class VhdxLogEntry {
     ByteBuffer first = unit(0);
     int count = first.getInt(24);
     long end = first.getLong(56);
+    if (end > MAX_LENGTH) {
+      throw Refused.invalid(file, "the log of the VHDX states an impossible length of the file");
+    }
     long known = Math.max(file.size(), end);
     if (end > file.size()) {
       file.truncate(end);

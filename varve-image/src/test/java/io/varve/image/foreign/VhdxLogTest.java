@@ -105,6 +105,17 @@ class VhdxLogTest {
   }
 
   @Test
+  void refusesToGrowTheFileToTheLastOffset() throws IOException {
+    NewForeign.vhdx(file, 8 * MIB, 0, 0, false, true, new NewImageIds(new Random(1), 0));
+    ByteBuffer entry = entry(4).putLong(56, Long.MAX_VALUE).putLong(80, 7 * MIB);
+    file.write(MIB, withSum(entry).rewind());
+    VhdxHeader header = new VhdxHeader(2, ZERO, Guid.at(entry, 32), 0, MIB, MIB);
+
+    assertThatThrownBy(() -> new VhdxLog(file, header).replay())
+        .isInstanceOf(CorruptImageException.class);
+  }
+
+  @Test
   void takesALogWithoutAValidEntry() throws IOException {
     ByteBuffer wrongSum = entry(7);
     file.write(MIB, wrongSum.putInt(4, wrongSum.getInt(4) + 1).rewind());

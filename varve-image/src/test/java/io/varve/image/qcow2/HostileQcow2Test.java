@@ -4,7 +4,9 @@ package io.varve.image.qcow2;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.image.Below;
 import io.varve.image.CorruptImageException;
+import io.varve.image.GuestOffset;
 import io.varve.image.qcow2.format.BitmapDirectoryEntry;
 import io.varve.image.storage.MemoryStorage;
 import java.io.IOException;
@@ -32,5 +34,20 @@ class HostileQcow2Test {
 
     assertThatThrownBy(() -> Qcow2Layer.open(file, Qcow2Options.readOnly()))
         .isInstanceOf(CorruptImageException.class);
+  }
+
+  @Test
+  void refusesARefcountBlockThatEndsBeyondTheLastOffset() throws IOException {
+    Qcow2Create.create(file, Qcow2CreateOptions.ofSize(1 << 20).withClusterBits(9));
+    long table = content().getLong(48);
+    file.write(table, ByteBuffer.allocate(Long.BYTES).putLong(0, Long.MAX_VALUE - 511));
+
+    assertThatThrownBy(this::writeFirstByte).isInstanceOf(CorruptImageException.class);
+  }
+
+  private void writeFirstByte() throws IOException {
+    try (Qcow2Layer layer = Qcow2Layer.open(file, Qcow2Options.readWrite())) {
+      layer.write(GuestOffset.ZERO, ByteBuffer.allocate(1), Below.NOTHING);
+    }
   }
 }

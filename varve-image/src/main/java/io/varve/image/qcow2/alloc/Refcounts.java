@@ -312,7 +312,7 @@ public final class Refcounts {
           "Refblock offset %s unaligned (reftable index: %s)"
               .formatted(ImageDamage.hex(offset), ImageDamage.hex(tableIndex)));
     }
-    if (offset < 0) {
+    if (offset < 0 || offset > Long.MAX_VALUE - geometry.clusterSize()) {
       throw ImageException.inWords(
           "Input/output error",
           new CorruptImageException(
