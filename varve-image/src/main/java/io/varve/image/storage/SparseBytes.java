@@ -70,7 +70,8 @@ final class SparseBytes {
 
   /// Allocates every block of the range. New blocks read as zeros.
   void reserve(long position, long length) {
-    for (long block = position / BLOCK; block * BLOCK < position + length; block++) {
+    long end = Math.ceilDiv(position + length, BLOCK);
+    for (long block = position / BLOCK; block < end; block++) {
       blocks.computeIfAbsent(block, _ -> new byte[BLOCK]);
     }
     size = Math.max(size, position + length);

@@ -2,6 +2,7 @@
 package io.varve.image.qcow2;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.image.Below;
@@ -49,5 +50,13 @@ class HostileQcow2Test {
     try (Qcow2Layer layer = Qcow2Layer.open(file, Qcow2Options.readWrite())) {
       layer.write(GuestOffset.ZERO, ByteBuffer.allocate(1), Below.NOTHING);
     }
+  }
+
+  /// As for an L1 table there, when a reader replays a redo log in memory.
+  @Test
+  void reservesMemoryAtTheLastOffset() throws IOException {
+    file.reserve(Long.MAX_VALUE - 511, Long.BYTES);
+
+    assertThat(file.allocatedBytes()).isEqualTo(4096);
   }
 }
