@@ -8,6 +8,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.image.Below;
 import io.varve.image.CorruptImageException;
 import io.varve.image.GuestOffset;
+import io.varve.image.qcow2.check.CheckProgress;
+import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.format.BitmapDirectoryEntry;
 import io.varve.image.storage.MemoryStorage;
 import java.io.IOException;
@@ -43,6 +45,7 @@ class HostileQcow2Test {
     long table = content().getLong(48);
     file.write(table, ByteBuffer.allocate(Long.BYTES).putLong(0, Long.MAX_VALUE - 511));
 
+    assertThat(Qcow2Check.check(file, CheckProgress.NONE).sound()).isFalse();
     assertThatThrownBy(this::writeFirstByte).isInstanceOf(CorruptImageException.class);
   }
 

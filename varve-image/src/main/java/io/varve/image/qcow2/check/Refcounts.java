@@ -94,7 +94,10 @@ final class Refcounts {
 
   /// True if the block's offset is invalid, so that its refcounts are unknown.
   boolean unreadable(int index) {
-    return !geometry.isClusterAligned(blockOffset(index)) || blockOffset(index) < 0;
+    long offset = blockOffset(index);
+    return !geometry.isClusterAligned(offset)
+        || offset < 0
+        || offset > Long.MAX_VALUE - geometry.clusterSize();
   }
 
   /// Returns the cached bytes of a block; null if it is missing or unreadable.
