@@ -77,3 +77,8 @@ entry cluster-vhost 'a vhost-user guest through migrations and takeovers' campai
 entry cluster-upgrade 'a rolling upgrade from the previous release, under a guest' upgrade_from 6df9827d
 entry nfs-cluster 'migration, takeover and server outages on NFS' campaign tests 1 -Dvarve.store=nfs NfsClusterIT
 entry nfs-stale-host 'operations that resume after their NFS lease has ended' campaign tests 1 -Dvarve.store=nfs StaleNfsHostIT
+
+entry mutation 'mutants of the code that decides about data or access' dev/mutate
+for target in $(dev/fuzz --list); do
+  entry "fuzz-$target" 'ten minutes of generated input' dev/fuzz "$target"
+done
