@@ -58,8 +58,11 @@ class StaleNfsHostIT {
       assertThat(files(hosts)).isNotEmpty().containsExactlyElementsOf(before);
       // An operation that was suspended after its commit succeeds.
       assertThat(outcomes)
-          .contains("snapshot-0 LOCK_LOST", "revert-0 LOCK_LOST", "clone-0 LOCK_LOST")
-          .anyMatch(outcome -> outcome.matches("merge-.*has lost its lock.*"))
+          .contains(
+              "snapshot-0 LOCK_LOST",
+              "revert-0 LOCK_LOST",
+              "clone-0 LOCK_LOST",
+              "merge-20 LOCK_LOST")
           .allMatch(outcome -> outcome.matches("\\S+ (LOCK_LOST|succeeded|.*has lost its lock.*)"));
     }
   }
