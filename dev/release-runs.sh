@@ -79,6 +79,7 @@ entry nfs-cluster 'migration, takeover and server outages on NFS' campaign tests
 entry nfs-stale-host 'operations that resume after their NFS lease has ended' campaign tests 1 -Dvarve.store=nfs StaleNfsHostIT
 
 entry mutation 'mutants of the code that decides about data or access' dev/mutate
-for target in $(dev/fuzz --list); do
+fuzz_targets=$(dev/fuzz --list)
+for target in ${fuzz_targets:?dev/fuzz lists no target}; do
   entry "fuzz-$target" 'ten minutes of generated input' dev/fuzz "$target"
 done
