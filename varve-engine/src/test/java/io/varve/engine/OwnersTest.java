@@ -17,6 +17,7 @@ import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.FakeVm;
@@ -25,8 +26,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
@@ -96,6 +99,27 @@ class OwnersTest {
     snapshot(second, "s");
     assertThat(Owners.of(second).claim(List.of(DISK), "web").getFirst().epoch())
         .isNotEqualTo(claimed.getFirst().epoch());
+  }
+
+  @Test
+  void theClaimOfAStartingVmStaysUntilItHasStopped() throws IOException {
+    Consumer<Consumer<String>> monitor = Owners.of(first).monitor();
+    try (FakeVm vm = new FakeVm("starting", first.disks().path(DISK)).persistent()) {
+      first.vms().add("web", vm.address());
+      vm.shutDown();
+      vm.whileStarting = () -> monitor.accept(Assertions::fail);
+      List<UUID> disks = List.of(first.disks().show(DISK).id());
+
+      Takeovers.of(first)
+          .start(
+              new PortableVm(
+                  "web", vm.address(), "", Map.of(), List.of(), disks, false, false, null));
+
+      assertThat(Owners.of(second).of(DISK).isExclusive()).isTrue();
+      vm.shutDown();
+      monitor.accept(Assertions::fail);
+      assertThat(Owners.of(second).of(DISK).isExclusive()).isFalse();
+    }
   }
 
   @Test

@@ -85,6 +85,9 @@ public final class FakeVm implements AutoCloseable {
   /// Its block copies never get in sync.
   public boolean outrunsCopies;
 
+  /// Runs during a start, before the disks are opened.
+  public Runnable whileStarting = () -> {};
+
   /// The disks that it gets from a server; null if it has none.
   @Nullable FakeExports exports;
 
@@ -226,6 +229,7 @@ public final class FakeVm implements AutoCloseable {
   /// Starts it from its definition, unless it is running.
   public void start() throws VmException {
     if (!runs()) {
+      whileStarting.run();
       startDefined(List.of());
       told.add("boot");
     }

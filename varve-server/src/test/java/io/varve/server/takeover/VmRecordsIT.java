@@ -39,6 +39,7 @@ import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.TakeoverPolicy;
@@ -203,6 +204,9 @@ class VmRecordsIT {
   @Test
   @Order(3)
   void aSecondFailureDuringATakeoverLosesNoDefinition() throws IOException {
+    ClusterBed.await(
+        "h1 has claimed the disks",
+        () -> Owners.of(bed.host(3).varve()).list().stream().allMatch(DiskOwner::isExclusive));
     bed.stop(1);
     bed.crash(1, "web");
     bed.crash(1, "db");
@@ -210,9 +214,6 @@ class VmRecordsIT {
     bed.records().delete(bed.records().get(db.id()).orElseThrow());
     new TakeoverRecords(bed.host(3).cluster().store())
         .putVm(db.host(), new VmReport("db", db.vm(), VmState.AT_HOME, false, null));
-    Owners.of(bed.host(3).varve())
-        .list()
-        .forEach(owner -> assertThat(owner.isExclusive()).isTrue());
     bed.libvirt(2).define("db");
 
     assertThat(takeOver(1, 2).vms())

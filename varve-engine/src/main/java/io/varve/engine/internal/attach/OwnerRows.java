@@ -8,12 +8,15 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.DiskOwner.State;
 import io.varve.engine.shared.Host;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -215,6 +218,21 @@ public final class OwnerRows {
     OwnerRow.ROWS.in(tx, pool).put(row);
     return of(tx, pool, row.disk())
         .orElseThrow(() -> new BusyException(ProblemCode.CONFLICT, "the disk was deleted", ""));
+  }
+
+  /// Marks a disk whose VM is starting, until the result is closed. Its VM is still off then, but
+  /// its claim must stay.
+  public PoolLocks.Held starting(Resolver.Found disk) throws IOException {
+    return context.locks().reading(disk.site(), startMark(disk));
+  }
+
+  public boolean isStarting(Resolver.Found disk) throws IOException {
+    return context.locks().isTaken(disk.site(), startMark(disk));
+  }
+
+  /// Not the disk's id, which may also be that of its family.
+  private static UUID startMark(Resolver.Found disk) {
+    return UUID.nameUUIDFromBytes(("start " + disk.disk().id()).getBytes(StandardCharsets.UTF_8));
   }
 
   /// Records that the VM is off, unless the disk's owner has changed in any way since it was read.

@@ -161,7 +161,8 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
       rows.claim(List.of(disk), vm);
     } else if (owner == null) {
       rows.recordStopped(disk.site().row().id(), disk.disk().id(), vm);
-    } else if (open && off) {
+    } else if (open && off && !rows.isStarting(disk) && !isWritten(disk)) {
+      // In this order, because a start may have ended since the VM was asked.
       rows.stop(owner);
     }
   }

@@ -18,6 +18,7 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
@@ -45,6 +46,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -321,6 +323,16 @@ final class PortableVms {
   /// Claimed first, so that no other host changes a disk before QEMU has locked it.
   void start(PortableVm vm) throws IOException {
     vmDisks.requireFinished(vm.name());
+    start(vm, disks(vm).iterator());
+  }
+
+  private void start(PortableVm vm, Iterator<Resolver.Found> unmarked) throws IOException {
+    if (unmarked.hasNext()) {
+      try (PoolLocks.Held _ = owners.starting(unmarked.next())) {
+        start(vm, unmarked);
+      }
+      return;
+    }
     owners.claim(disks(vm), vm.name());
     // Another host may have taken a snapshot while this one was down.
     for (Resolver.Found disk : disks(vm)) {

@@ -177,9 +177,9 @@ public final class PoolLocks {
     }
   }
 
-  /// Marks a snapshot as in use by a running command; [#isTaken] with its id finds the mark.
-  public Held reading(PoolSite site, UUID snapshot) throws IOException {
-    Held held = lock(lockFile(site), false, locks -> locks.tryShared(position(snapshot), 1));
+  /// Marks an id, such as a snapshot's, as in use by a running command; [#isTaken] finds the mark.
+  public Held reading(PoolSite site, UUID id) throws IOException {
+    Held held = lock(lockFile(site), false, locks -> locks.tryShared(position(id), 1));
     return held == null ? nothing() : held;
   }
 
