@@ -44,12 +44,10 @@ entry package 'the guide, with the installed package under systemd' campaign tes
 
 entry live-snapshots '200 snapshots under writing guests, with kills of Varve, QEMU and libvirtd' campaign tests 1 LiveVmIT LibvirtPoolIT LiveKillIT
 entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
-entry volumes 'files from snapshots of many volume layouts' campaign tests 1 SnapshotVolumesIT
 entry overview 'the overview of 100 running VMs' campaign tests 100 VmOverviewTest
 
 entry served-soak 'served disks through kills, stalls, power cuts and a full file system' campaign server 10 ServedSoakIT
 entry served-guest 'a guest on a served disk through 200 snapshots' campaign server 200 ServedGuestIT#aGuestNoticesNothing
-entry served-freeze 'quiesced snapshots of served disks' campaign server 1 ServedFreezeIT
 entry redo-log 'a layer that is killed at every change of its file' campaign tests 300 RedoCrashTest
 entry vhost-guest 'a vhost-user guest through 200 snapshots, server kills and a migration' campaign server 200 VhostGuestIT
 entry vhost-input 'damaged vhost-user rings and messages' campaign vhost 1000 RingFuzzTest MessageFuzzTest
@@ -60,7 +58,6 @@ entry life-model 'an hour of random replication, damage, restores and failbacks'
 entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
 
 entry backup-model '20 random lives of a VM with backups' campaign ops 20 BackupLifeModelTest
-entry backup-kill 'a backup that is killed at each of its requests' campaign tests 1 BackupKillIT
 entry s3-minio 'backups on MinIO over TLS' s3_server minio-tls
 entry s3-seaweedfs 'backups on SeaweedFS' s3_server seaweedfs
 entry s3-ceph 'backups on the RADOS Gateway over TLS' s3_server radosgw-tls
@@ -68,8 +65,6 @@ entry s3-ceph 'backups on the RADOS Gateway over TLS' s3_server radosgw-tls
 entry stale-writer 'operations that lose their lock at every step' campaign engine 1 StaleWriterTest
 entry shared-pool 'processes that share a pool and are killed' campaign tests 20 SharedPoolIT SharedImagesIT
 entry migration 'migrations of writing guests between two libvirt daemons' campaign server 2 LibvirtMigrationIT
-entry takeover 'takeovers, failed starts, and settings through a rebuild of the cluster' campaign server 1 TakeoverIT VmRecordsIT ClusterSettingsIT
-entry cluster-commands 'the cluster commands with detached servers' campaign tests 1 ClusterCommandsIT
 entry cluster-ceph 'an hour of faults in a cluster on CephFS, under a guest' campaign tests 60 ClusterCampaignIT
 entry cluster-gluster 'the same on GlusterFS' campaign tests 60 -Dvarve.store=gluster ClusterCampaignIT
 entry cluster-changes 'a rebuilt etcd, a replaced host, and a power cut of all hosts' campaign tests 1 ClusterChangesIT ClusterOutagesIT

@@ -12,6 +12,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.testkit.Extended;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
 import java.io.IOException;
@@ -25,7 +26,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -150,13 +150,13 @@ class ServedFreezeIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aGuestThatFreezesOnlyWithTheNextServerIsThawed() throws Exception {
     killServer(HookedLink::beforeFreezing, "freezing");
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aSwitchAfterTheThawIsNotCalledQuiesced() {
     HookedLink.whenFrozen(() -> server.hang(true));
     HookedLink.afterThawing(() -> server.hang(false));

@@ -35,6 +35,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.VmRecord;
 import io.varve.server.cluster.ClusterBed;
+import io.varve.testkit.Extended;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +50,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A VM is protected once, and stays protected when its host fails. Each test continues from the
@@ -234,7 +234,7 @@ class ClusterSettingsIT {
 
   @Test
   @Order(5)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aRebuildKeepsTheSettingsAndTheVmsOfAHostThatIsDown() throws IOException {
     bed.host(3).command(ClusterOperations.SET_VM, new SetVm("web", RestartSetting.ON, 7));
     Path copy = bed.host(3).home.resolve("cluster/vms.json");

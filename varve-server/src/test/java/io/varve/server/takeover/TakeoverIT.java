@@ -35,6 +35,7 @@ import io.varve.server.http.ListeningSocket;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
+import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -53,7 +54,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The decisions of a takeover, on three servers with a real etcd and a local file system. Host 1
@@ -131,7 +131,7 @@ class TakeoverIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aFencedHostLosesItsDiskAndStopsItsGuestBeforeItServesAgain() throws Exception {
     h1.start();
     h1.server().exports().attach(DISK.toString());

@@ -51,6 +51,7 @@ import io.varve.ops.json.ApiJson;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
+import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -70,7 +71,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The life of two VMs on three hosts with real etcd and libvirt daemons. Each test continues from
@@ -276,7 +276,7 @@ class VmRecordsIT {
 
   @Test
   @Order(6)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aVmThatIsOffIsSnapshottedAndMovedWhileItsHostIsDown() throws IOException {
     bed.stop(2);
     assertThatThrownBy(
@@ -298,7 +298,7 @@ class VmRecordsIT {
 
   @Test
   @Order(7)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aVmIsRevertedWhileItsServerIsDownUnlessItRunsAndItsChangesAreKept() throws IOException {
     bed.host(3).call(MigrationOperations.MIGRATE, new MigrateVm("idle", "h2"));
     ClusterBed.await("h3 removes its copy", () -> !bed.domains(3, "--all").contains("idle"));
@@ -333,7 +333,7 @@ class VmRecordsIT {
 
   @Test
   @Order(8)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aTakeoverLeavesASavedVmOff() throws IOException {
     bed.add(2, "saved");
     bed.await("saved", "is recorded", _ -> true);
@@ -356,7 +356,7 @@ class VmRecordsIT {
 
   @Test
   @Order(20)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
     ClusterStore store = bed.host(3).cluster().store();
     TakeoverRecords copies = new TakeoverRecords(store);
@@ -375,7 +375,7 @@ class VmRecordsIT {
 
   @Test
   @Order(21)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aVmThatCannotStartMovesToAnotherHost() throws IOException {
     Path hook = bed.libvirt(3).hooks().resolve("qemu.d/refuse");
     Files.createDirectories(hook.getParent());
@@ -393,7 +393,7 @@ class VmRecordsIT {
 
   @Test
   @Order(22)
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = ".+")
+  @Extended
   void aVoterWithADamagedLogIsReportedAndRebuilt() throws IOException {
     Path log;
     try (Stream<Path> files =

@@ -3,6 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -19,11 +20,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The set-up commands on hosts without systemd, where they leave a detached server and etcd.
-@EnabledIfSystemProperty(named = "varve.iterations", matches = "[1-9][0-9]*")
+@Extended
 @Tag("cluster")
 class ClusterCommandsIT {
   private static final Pattern PROCESS = Pattern.compile("started a server \\(process (\\d+)");

@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.InputStream;
@@ -16,7 +17,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -168,7 +168,7 @@ class SnapshotVolumesIT {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "varve.iterations", matches = "\\d+")
+  @Extended
   void replaysExtOnALogicalVolumeAndNamesTheChoices() throws IOException {
     snapshotOfLvm();
     assertThat(varve.refused(2, "snapshot", "files", "d@s", "--partition=5").err())
