@@ -12,7 +12,7 @@ public record Scrub(
     @Doc("Bytes per second, such as 50M; 0 for no limit. Default: 200M.") @Nullable String rate,
     @Doc("Read only what has recorded damage.") boolean damaged,
     @Doc("Repair damage from replicas.") boolean repair,
-    @Doc("Repair from here: POOL or HOST:POOL. Default: every recorded replica.")
+    @Doc("Repair from here: POOL, HOST:POOL or repo::NAME. Default: every recorded replica.")
         @Nullable String from,
     @AdminOnly @Doc("Also overwrite replicas that match their checksums but differ from `from`.")
         boolean trustSource) {

@@ -55,7 +55,8 @@ final class CopyGroup {
   private static final String SOURCE =
       "a disk, pool or VM; prefix an ambiguous name with disk:, pool: or vm:";
   private static final String DESTINATION =
-      "POOL on this host, or HOST:POOL through ssh; with --server, as seen from the server";
+      "POOL on this host, HOST:POOL through ssh, or repo::NAME; with --server, as seen from the"
+          + " server";
 
   /// `varve vm replicate`.
   @Command(

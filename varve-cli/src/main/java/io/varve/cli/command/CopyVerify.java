@@ -37,7 +37,7 @@ final class CopyVerify extends Action {
       index = "1",
       arity = "0..1",
       paramLabel = "DEST",
-      description = "POOL or HOST:POOL (default: every replica)")
+      description = "POOL, HOST:POOL or repo::NAME (default: every replica)")
   @Nullable String to;
 
   @Option(names = "--all", description = "every snapshot that both sides have, not only the newest")

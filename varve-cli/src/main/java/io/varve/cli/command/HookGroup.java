@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
     name = "hook",
     description = {
       "Runs commands or webhooks around scheduled snapshots, and on failures.",
-      "Hooks belong to this home and are never stored in a pool.",
+      "Hooks belong to this home, or to its cluster, and are never stored in a pool.",
     },
     footerHeading = "%nExample:%n",
     footer = "  varve hook set syslog --on failure --command 'logger -t varve'",
@@ -39,9 +39,9 @@ final class HookGroup {
       description = {
         "Creates or replaces a hook.",
         "",
-        "before-snapshot and after-snapshot run around each snapshot of a schedule. The after hook"
-            + " also runs if the snapshot failed. failure runs when upkeep or a scrub reports a"
-            + " failure, and once a day while it persists.",
+        "before-snapshot and after-snapshot run around each snapshot that a schedule, replication"
+            + " or backup takes. The after hook also runs if the snapshot failed. failure runs when"
+            + " upkeep or a scrub reports a failure, and once a day while it persists.",
         "",
         "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
             + " and the variables VARVE_HOOK_EVENT, _VM, _DISKS, _SNAPSHOT, _RESULT and _TEXT.",

@@ -11,8 +11,8 @@ import picocli.CommandLine.Parameters;
     name = "path",
     description = {
       "Prints the path of the qcow2 file that a VM opens for this disk. Query it at every VM",
-      "start: each snapshot and each revert gives the disk a new file, and the old one",
-      "becomes read-only.",
+      "start: a snapshot, a revert or a delete can give the disk a new file, and the old one",
+      "must no longer be written.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

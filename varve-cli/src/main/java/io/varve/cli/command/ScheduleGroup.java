@@ -53,8 +53,9 @@ final class ScheduleGroup {
             + " one.",
         "",
         "A disk uses its own schedule, else its VM's, else its pool's. Retention deletes only"
-            + " scheduled snapshots, and none that is held, has a clone or was renamed. Run the"
-            + " command again to change single options.",
+            + " scheduled snapshots and, in a replica, those taken for transfers. It keeps any that"
+            + " is held, has a clone or was renamed. Run the command again to change single"
+            + " options.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -56,7 +56,8 @@ final class ScrubAction extends Action {
       names = "--from",
       paramLabel = "DEST",
       description =
-          "repair from POOL or HOST:POOL, a replica or the source (default: every replica)")
+          "repair from POOL, HOST:POOL or repo::NAME, a replica or the source (default: every"
+              + " replica)")
   @Nullable String from;
 
   @Option(

@@ -42,7 +42,8 @@ record VmSwitch(OperationContext context, DiskHost host, VmView vm, DiskHost.Nex
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' has no disk on virtual storage".formatted(vm.name()),
-          "Move its disks there with varve vm adopt or varve vm move.");
+          "Move its disks there with 'varve vm adopt', or from external storage with 'varve disk"
+              + " import'.");
     }
     // Fails unless a server is running.
     host.exports().list();

@@ -67,7 +67,7 @@ public record Destination(
     }
     throw ApiException.usage(
         "'" + text + "' is not a valid destination",
-        "write POOL, HOST:POOL or USER@HOST:POOL, such as backup:main");
+        "write POOL, HOST:POOL or USER@HOST:POOL, such as backup:main; or repo::NAME");
   }
 
   private static Destination checked(

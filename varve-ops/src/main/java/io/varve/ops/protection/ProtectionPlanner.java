@@ -32,6 +32,7 @@ import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.peer.Destination;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
@@ -222,7 +223,8 @@ final class ProtectionPlanner {
       if (pools().contains(pool)) {
         throw ProtectionPlan.failure(
             "VM '%s' has a disk in pool %s, which is on external storage".formatted(vm, pool),
-            "Move it to virtual storage: varve vm move %s --pool POOL".formatted(vm));
+            "Shut it down, copy the disk to virtual storage with 'varve disk import', and give the"
+                + " VM the new disk's path.");
       }
     }
   }
@@ -254,6 +256,14 @@ final class ProtectionPlanner {
     boolean same = before != null && before.keep().equals(keep);
     if (!same && before != null) {
       plan.notes.add("scheduled snapshots that the new rule does not keep are deleted");
+      for (String each : current.to()) {
+        Destination to = Destination.parse(each);
+        if (to.isRepository()) {
+          plan.notes.add(
+              "%s has its own retention; to change that too: varve backup create vm:%s %s --keep %s"
+                  .formatted(to, plan.vm(), to.repository(), keep));
+        }
+      }
     }
     if (!same) {
       new LayerBudget(context, plan.vm(), keep).require(known, request.vm(), adoption);

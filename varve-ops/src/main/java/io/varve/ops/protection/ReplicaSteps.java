@@ -88,7 +88,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
     if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {
       throw ApiException.usage(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
-          "write POOL, HOST:POOL or USER@HOST:POOL");
+          "write POOL, HOST:POOL, USER@HOST:POOL or repo::NAME");
     }
     List<String> keys = to.host() == null ? List.of() : AuthorizedKeys.lines(context, to);
     try {

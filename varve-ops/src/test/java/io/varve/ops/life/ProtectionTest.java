@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.Observer;
 import io.varve.api.Role;
+import io.varve.api.backup.AddRepository;
+import io.varve.api.backup.BackupOperations;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectVm;
@@ -217,6 +219,18 @@ class ProtectionTest {
     upkeep();
     assertThat(status().ok()).isTrue();
     assertThat(lapsed()).isEmpty();
+  }
+
+  @Test
+  void aNewRuleNamesTheBackupsThatKeepTheOldOne() {
+    String location = folder.resolve("repository").toString();
+    bed.call(
+        BackupOperations.ADD_REPOSITORY,
+        new AddRepository("safe", location, "password", null, null, null, null, null, null));
+    protect("7d", "repo::safe");
+
+    assertThat(protect("30d").notes())
+        .anyMatch(note -> note.endsWith("varve backup create vm:shop safe --keep 30d"));
   }
 
   @Test

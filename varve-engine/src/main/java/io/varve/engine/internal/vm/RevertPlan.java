@@ -235,7 +235,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     return new NotFoundException(
         ProblemCode.FILE_NOT_FOUND,
         "no definition was stored with %s@%s, or this user may not read it".formatted(vm, snapshot),
-        "Only 'varve vm snapshot' and schedules of VMs store one.");
+        "Only snapshots of the whole VM store one.");
   }
 
   private static RefusedException refusal(String reason, String cure) {
