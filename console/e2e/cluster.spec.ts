@@ -76,11 +76,6 @@ test("adds a host, migrates a VM to it, and takes it over", async ({ page, site 
     await expect(notices(page)).toContainText("h1 took over 1 disk");
   } finally {
     await there.remove();
-    await here.kill();
-    // Stops each etcd. A member that has not joined has none.
-    await Promise.allSettled(
-      [second, witness, site].map((each) => each.varve("cluster", "leave", "--force")),
-    );
     await Promise.all([second.remove(), witness.remove(), here.remove()]);
   }
 });

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -49,7 +49,10 @@ export class Site {
 
   async remove() {
     await this.stop();
-    rmSync(this.folder, { recursive: true, force: true });
+    // A cluster member's etcd outlives its server, and has the folder in its command line.
+    const { error } = spawnSync("pkill", ["-KILL", "-f", `${this.folder}/`]);
+    if (error) throw error;
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
   /** Runs a command with this site's home, and returns its output. */
