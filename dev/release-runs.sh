@@ -2,10 +2,14 @@
 # The runs of dev/release-check, as: entry NAME SUBJECT COMMAND... Each one prepares what it needs.
 
 # campaign MODULE N [OPTION...] TEST...: runs tests with N iterations, against a build of the checkout.
+# It fails if none ran, or if one skipped itself and MAY_SKIP is not set.
 campaign() {
   dev/install-test-tools --all
   VARVE_BUILD_ONLY=yes ./varve
-  dev/quick "$1" "-Dvarve.iterations=$2" "-Dvarve.home=$PWD/varve-dist/target/fast/varve" "${@:3}"
+  local output=$RELEASE_DIR/campaign.out
+  dev/quick "$1" "-Dvarve.iterations=$2" "-Dvarve.home=$PWD/varve-dist/target/fast/varve" "${@:3}" | tee "$output"
+  grep -Eq '^\[ +[1-9][0-9]* tests successful' "$output"
+  [ -n "${MAY_SKIP:-}" ] || [ "$(grep -Ec '^\[ +0 (containers|tests) aborted' "$output")" = 2 ]
 }
 
 s3_server() {
@@ -15,7 +19,8 @@ s3_server() {
       PATH=$PATH:$RELEASE_DIR/seaweedfs/bin
       command -v weed || micromamba create -y -q -p "$RELEASE_DIR/seaweedfs" -c conda-forge seaweedfs ;;
   esac
-  campaign ops 1 "-Dvarve.s3=$1" S3BackupIT
+  # Some tests need MinIO's quotas, or a connection without TLS.
+  MAY_SKIP=yes campaign ops 1 "-Dvarve.s3=$1" S3BackupIT
 }
 
 upgrade_from() {
