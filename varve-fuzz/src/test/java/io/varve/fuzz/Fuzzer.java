@@ -3,17 +3,27 @@ package io.varve.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.sun.management.OperatingSystemMXBean;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// The class that Jazzer calls. `dev/fuzz` sets the system properties.
 public final class Fuzzer {
+  private static final OperatingSystemMXBean PROCESS =
+      ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
+  private static final Duration BUDGET = Duration.ofSeconds(Long.getLong("varve.fuzz.seconds"));
+
+  private static long storedInputs;
+  private static long runs;
   private static Harness harness;
   private static Watchdog watchdog;
 
@@ -29,6 +39,9 @@ public final class Fuzzer {
       Files.write(state.resolve("seeds").resolve(seed.name()), seed.input());
     }
     Files.write(state.resolve("dictionary"), boundaries());
+    try (Stream<Path> files = Files.walk(state)) {
+      storedInputs = files.filter(Files::isRegularFile).count();
+    }
     watchdog = new Watchdog(state.resolve("findings"));
     Thread.ofPlatform().daemon().name("watchdog").start(watchdog::watch);
   }
@@ -37,6 +50,11 @@ public final class Fuzzer {
     watchdog.running(input);
     harness.run(input);
     watchdog.running(null);
+    // libFuzzer can limit only the elapsed time, which would make a run shorter on a busy machine.
+    if (++runs > storedInputs && PROCESS.getProcessCpuTime() >= BUDGET.toNanos()) {
+      System.err.println("stat::number_of_executed_units: " + runs);
+      Runtime.getRuntime().halt(0);
+    }
   }
 
   /// A dictionary for libFuzzer of the numbers near which arithmetic overflows: in both byte
