@@ -3,6 +3,8 @@ package io.varve.engine;
 
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
@@ -16,6 +18,7 @@ import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Which snapshots of a VM with the disks `a` and `b` retention and expiry must spare.
 class VmRetentionTest {
+  private static final int CLUSTER_BITS_FIELD = 20;
   private static final Schedules.Hooks NO_SNAPSHOTS =
       new Schedules.Hooks() {
         @Override
@@ -134,6 +138,46 @@ class VmRetentionTest {
     Files.move(mount, root.resolve("unmounted"));
 
     assertThat(pass(1)).containsExactly("s");
+  }
+
+  /// Runs upkeep an hour later, while the image of `b` has an invalid cluster size.
+  private List<UpkeepEvent> upkeepWithADamagedImage() throws IOException {
+    Path image = varve.disks().path(at("b"));
+    byte[] intact = Files.readAllBytes(image);
+    Files.write(image, ByteBuffer.wrap(intact.clone()).putInt(CLUSTER_BITS_FIELD, 0).array());
+    machine.bed.passes(Duration.ofHours(1));
+    List<UpkeepEvent> events = upkeep(false);
+    assertThatNoException().isThrownBy(() -> varve.schedules().list());
+    Files.write(image, intact);
+    return events;
+  }
+
+  @Test
+  void nothingExpiresWhileTheImageOfADiskThatMayNeedItIsDamaged() throws IOException {
+    open(false);
+    varve.vms().snapshot("shop", "s", VmSnapshotSpec.PLAIN);
+    makeReplicationBase("s");
+    varve.schedules().expire(at("a@s"), TestBed.START.plus(Duration.ofMinutes(30)));
+    varve.schedules().expire(at("b@s"), TestBed.START.plus(Duration.ofMinutes(30)));
+
+    List<UpkeepEvent> events = upkeepWithADamagedImage();
+
+    assertThat(machine.snapshots("a")).containsExactly("s");
+    assertThat(events)
+        .extracting(UpkeepEvent::kind, UpkeepEvent::subject)
+        .contains(tuple(Kind.FAILED, "VM shop"));
+  }
+
+  @Test
+  void aScheduleDeletesNothingWhileTheImageOfADiskThatMayNeedItIsDamaged() throws IOException {
+    open(false);
+    schedule("vm:shop", 1);
+    makeReplicationBase(pass(1).getFirst());
+    List<String> both = pass(1);
+
+    upkeepWithADamagedImage();
+
+    assertThat(machine.snapshots("a")).hasSize(2).isEqualTo(both);
   }
 
   @Test

@@ -183,6 +183,7 @@ public final class Engine
             clones,
             diffs,
             vms,
+            snapshotsImpl::listComplete,
             atOwner::takeDisk,
             atOwner::takeVm,
             new DefinitionEdits(context, parts.connector(), snapshots),

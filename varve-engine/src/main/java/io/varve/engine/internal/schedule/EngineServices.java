@@ -13,6 +13,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import java.util.List;
 import java.util.Set;
 
 /// The services that schedules and replication are built on.
@@ -22,10 +23,17 @@ public record EngineServices(
     Clones clones,
     Diffs diffs,
     Vms vms,
+    SnapshotLister snapshotLister,
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,
     DefinitionEdits edits,
     NextStartGuard nextStart) {
+  /// Like [Snapshots#list], but fails if the disk's image is unreadable.
+  @FunctionalInterface
+  public interface SnapshotLister {
+    List<SnapshotView> listComplete(DiskAddress disk);
+  }
+
   /// Like [Snapshots#create], with any remark.
   @FunctionalInterface
   public interface DiskSnapshotter {

@@ -24,10 +24,14 @@ import java.util.stream.Stream;
 ///
 /// @param needed it is held, has a clone, or is the base of a replica
 record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, RemarkRow remark) {
+  /// Fails if an image on external storage is unreadable: it may contain a snapshot that must also
+  /// stay on the other disks of its VM.
   static List<RetentionCandidate> of(
       Context context, EngineServices services, Resolver.Found disk) {
     List<SnapshotView> inImage =
-        disk.site().virtual() ? List.of() : services.snapshots().list(ScheduleTarget.address(disk));
+        disk.site().virtual()
+            ? List.of()
+            : services.snapshotLister().listComplete(ScheduleTarget.address(disk));
     return context.read(tx -> {
       Set<UUID> bases = replicationBases(tx, disk.disk().pool());
       if (!disk.site().virtual()) {

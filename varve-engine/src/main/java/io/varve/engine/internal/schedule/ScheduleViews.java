@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
@@ -48,7 +49,7 @@ final class ScheduleViews {
       for (Resolver.Found disk : unit.disks()) {
         Instant ran = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
         disks++;
-        snapshots += RetentionCandidate.scheduled(context, services, disk).size();
+        snapshots += countSnapshots(disk);
         used = Math.max(used, FileSystemUsage.percent(disk.site().root()));
         last = later(last, ran);
         Instant due = ScheduledSnapshots.next(unit, ran, now, context.config().zone());
@@ -71,6 +72,15 @@ final class ScheduleViews {
                 .orElse(state);
     return new ScheduleView(
         schedule, disks, snapshots, last, schedule.keep().isNone() ? null : next, used, problem);
+  }
+
+  private int countSnapshots(Resolver.Found disk) {
+    try {
+      return RetentionCandidate.scheduled(context, services, disk).size();
+    } catch (VarveException e) {
+      context.warn("the snapshots of %s are not counted".formatted(disk.address()), e);
+      return 0;
+    }
   }
 
   private static @Nullable Instant later(@Nullable Instant one, @Nullable Instant other) {

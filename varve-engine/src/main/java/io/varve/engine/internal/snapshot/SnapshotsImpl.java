@@ -165,6 +165,12 @@ public final class SnapshotsImpl implements Snapshots {
         () -> EngineCall.asOneLook(() -> snapshotViews.list(operations.look(disk))));
   }
 
+  /// Like [#list], but fails instead of leaving out the compute snapshots of an unreadable image.
+  public List<SnapshotView> listComplete(DiskAddress disk) {
+    return Problems.guard(
+        () -> EngineCall.asOneLook(() -> snapshotViews.listComplete(operations.look(disk))));
+  }
+
   @Override
   public SnapshotView show(DiskAddress snapshot) {
     return Problems.guard(() -> snapshotViews.show(operations.look(snapshot), snapshot));

@@ -43,8 +43,18 @@ public final class SnapshotViews {
     this.spaces = spaces;
   }
 
-  /// All snapshots of a disk, oldest first.
+  /// All snapshots of a disk, oldest first. If its image is unreadable, the compute snapshots are
+  /// left out with a warning.
   public List<SnapshotView> list(Resolver.Found found) throws IOException {
+    return list(found, false);
+  }
+
+  /// Like [#list(Resolver.Found)], but fails if the image is unreadable.
+  public List<SnapshotView> listComplete(Resolver.Found found) throws IOException {
+    return list(found, true);
+  }
+
+  private List<SnapshotView> list(Resolver.Found found, boolean complete) throws IOException {
     DiskRow disk = found.disk();
     Family family = context.read(tx -> Family.nearSnapshots(tx, disk));
     List<SnapshotView> views = new ArrayList<>();
@@ -53,7 +63,8 @@ public final class SnapshotViews {
     }
     LayerRow active = family.layer(disk.activeLayer());
     if (active != null) {
-      views.addAll(compute(found, family, found.site().file(active)));
+      Path file = found.site().file(active);
+      views.addAll(complete ? compute(found, family, file) : computeOrWarn(found, family, file));
     }
     views.sort(Comparator.comparing(SnapshotView::created));
     return views;
@@ -91,7 +102,7 @@ public final class SnapshotViews {
     Family family = context.read(tx -> Family.read(tx, disk.family()));
     LayerRow active = family.layer(disk.activeLayer());
     List<SnapshotView> inside =
-        active == null ? List.of() : compute(found, family, found.site().file(active));
+        active == null ? List.of() : computeOrWarn(found, family, found.site().file(active));
     SnapshotView view =
         inside.stream()
             .filter(s -> s.name().equals(name))
@@ -163,6 +174,15 @@ public final class SnapshotViews {
     }
   }
 
+  private List<SnapshotView> computeOrWarn(Resolver.Found found, Family family, Path file) {
+    try {
+      return compute(found, family, file);
+    } catch (IOException e) {
+      context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
+      return List.of();
+    }
+  }
+
   private List<SnapshotView> compute(Resolver.Found found, Family family, Path file)
       throws IOException {
     LayerSpaces.LayerSpace cached = spaces.cached(file);
@@ -207,9 +227,6 @@ public final class SnapshotViews {
                 (int) children + (current ? 1 : 0),
                 FileFacts.space(layer, inside.get(i))));
       }
-    } catch (IOException e) {
-      context.warn("compute snapshots of %s are not listed".formatted(found.address()), e);
-      return List.of();
     }
     return views;
   }
