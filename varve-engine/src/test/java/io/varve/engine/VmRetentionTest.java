@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.RemarkRow.Mark;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DiskSpec;
@@ -178,6 +180,27 @@ class VmRetentionTest {
     upkeepWithADamagedImage();
 
     assertThat(machine.snapshots("a")).hasSize(2).isEqualTo(both);
+  }
+
+  @Test
+  void theSnapshotWithTheHighestSequenceNumberCountsAsTheLatest() throws IOException {
+    open(true);
+    schedule("vm:shop", 3);
+    List<String> all = pass(3);
+    UUID first = varve.snapshots().show(at("a@" + all.getFirst())).id();
+    machine.bed.changeRows(tx -> {
+      DiskRow disk = tx.disksNamed("a").getFirst();
+      RemarkRow row = RemarkRow.of(tx, disk, first);
+      Mark old = row.mark();
+      long next = RemarkRow.nextSequence(tx, disk.pool());
+      row.withMark(new Mark(old.origin(), old.name(), old.taken(), next, old.vm()))
+          .store(tx, disk.pool());
+    });
+
+    schedule("vm:shop", 1);
+    upkeep(false);
+
+    assertThat(machine.snapshots("a")).containsExactly(all.getFirst(), all.getLast());
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.varve.server.takeover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.ApiException;
 import io.varve.api.Channel;
@@ -12,8 +13,12 @@ import io.varve.api.host.ShowTakeoverPlan;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverPlan;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.PoolSpec;
 import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy.Mode;
 import io.varve.engine.shared.Takeovers;
 import io.varve.image.storage.FileAccess;
@@ -24,13 +29,18 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.ClusterStore.Lifetime;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.failover.ClusterEvents;
+import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecords;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.MemoryCluster.State;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
+import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -72,12 +82,15 @@ class TakeoverHandlersTest {
                 new Dispatcher.Environment(
                     () -> bed.self, folder.resolve("h2"), clock, ceph.environment()))
             .context(Caller.trusted("ann", Channel.SOCKET), Observer.NONE);
-    handlers =
-        new TakeoverHandlers(
-            new LegacyCopies(cluster, Takeovers.of(bed.self), bed.records, new VmRecords(cluster)),
-            new LocalVms(bed.self, Map.of(), new ServerLog(Assertions::fail)),
-            bed.locks,
-            new ClusterEvents(cluster, clock));
+    handlers = handlers(Takeovers.of(bed.self));
+  }
+
+  private TakeoverHandlers handlers(Takeovers engine) {
+    return new TakeoverHandlers(
+        new LegacyCopies(cluster, engine, bed.records, new VmRecords(cluster)),
+        new LocalVms(bed.self, Map.of(), new ServerLog(Assertions::fail)),
+        bed.locks,
+        new ClusterEvents(cluster, context.clock()));
   }
 
   @AfterEach
@@ -126,6 +139,47 @@ class TakeoverHandlersTest {
     cluster.delete("takeover/hosts/" + bed.failedId);
 
     assertThat(takeOver(0).disks()).hasSize(1);
+  }
+
+  /// This host cannot tell whether the pool has been shared, or how it must be fenced.
+  @Test
+  void aHostWithoutAReportIsNotFencedWhileARequestedPoolIsUnreadable() throws IOException {
+    cluster.delete("takeover/hosts/" + bed.failedId);
+    fenceWith(": >\"$0.ran\"");
+    bed.self.pools().create(PoolSpec.virtual("other", folder.resolve("other")));
+    Files.move(folder.resolve("other"), folder.resolve("unmounted"));
+
+    assertThatThrownBy(() -> takeOver(0, "other"))
+        .isInstanceOfSatisfying(
+            VarveException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.POOL_GONE));
+    assertThat(context.home().resolve("fence.ran")).doesNotExist();
+  }
+
+  @Test
+  void aVmDefinitionOfAnEarlierReleaseGetsARecord() throws IOException {
+    UUID id = new UUID(4, 4);
+    List<UUID> disks = List.of(Owners.of(bed.self).of(DISK).disk());
+    // The obstacle keeps the takeover from waiting for a host to define the VM.
+    PortableVm vm =
+        new PortableVm("shop", "", "<domain/>", Map.of(), List.of(), disks, false, false, "local");
+    bed.records.putVm(bed.failedId, new VmReport("shop", vm, VmState.AT_HOME, false, null));
+    handlers = handlers(listing(id));
+
+    takeOver(0);
+
+    assertThat(new VmRecords(cluster).all())
+        .extracting(VmRecord::id, VmRecord::vm, VmRecord::pools)
+        .containsExactly(tuple(id, vm, List.of("main")));
+  }
+
+  /// The engine, as if its pools listed every VM under this id.
+  private Takeovers listing(UUID id) {
+    InvocationHandler calls =
+        (_, method, arguments) ->
+            method.getName().equals("idOf") ? id : method.invoke(Takeovers.of(bed.self), arguments);
+    return (Takeovers)
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(), new Class<?>[] {Takeovers.class}, calls);
   }
 
   @ParameterizedTest

@@ -22,9 +22,12 @@ import io.varve.image.storage.LockMode;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -71,6 +74,13 @@ class DeletePreconditionTest {
     DeletePrecondition.requirePunchable(context, site, List.of(frozen, active), layer);
   }
 
+  private void damageHeader(LayerRow layer) throws IOException {
+    try (FileStorage file =
+        FileStorage.open(site.file(layer), FileAccess.READ_WRITE, LockMode.NONE)) {
+      file.write(CLUSTER_BITS_FIELD, ByteBuffer.allocate(Integer.BYTES));
+    }
+  }
+
   private void assertNotPunched(LayerRow layer) {
     assertThatThrownBy(() -> punch(layer))
         .isInstanceOfSatisfying(JobWaitException.class, e -> assertThat(e.isBlocked()).isTrue());
@@ -96,15 +106,24 @@ class DeletePreconditionTest {
     assertThat(check(false).mayDelete(foreign, frozen.id(), false)).isFalse();
     assertThat(DeletePrecondition.isLayer(foreign, frozen.id())).isFalse();
 
-    try (FileStorage file =
-        FileStorage.open(site.file(active), FileAccess.READ_WRITE, LockMode.NONE)) {
-      file.write(CLUSTER_BITS_FIELD, ByteBuffer.allocate(Integer.BYTES));
-    }
+    damageHeader(active);
     assertThat(check(false).mayDelete(site.file(active), active.id(), true)).isTrue();
 
     Files.delete(site.file(frozen));
     assertThat(check(false).mayDelete(site.file(frozen), frozen.id(), false)).isTrue();
     assertNotPunched(frozen);
+  }
+
+  /// A block device needs root. Instead, the path belongs to a zip file system, where it is not a
+  /// regular file. Native calls use only its text, and open the damaged layer.
+  @Test
+  void aDamagedLayerThatIsNotARegularFileMayNotBeDeleted() throws IOException {
+    damageHeader(active);
+    try (FileSystem zip = FileSystems.newFileSystem(root.resolve("zip"), Map.of("create", true))) {
+      Path device = Files.createDirectories(zip.getPath(site.file(active).toString()));
+
+      assertThat(check(false).mayDelete(device, active.id(), true)).isFalse();
+    }
   }
 
   @Test
