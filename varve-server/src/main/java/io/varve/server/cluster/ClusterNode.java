@@ -122,7 +122,7 @@ final class ClusterNode implements Cluster, Closeable {
 
   private void listen() throws IOException {
     SSLContext tls = trust.context();
-    PeerAuthenticator peers = new PeerAuthenticator(registry);
+    PeerAuthenticator peers = new PeerAuthenticator(registry::roster, registry::view);
     if (streams == null) {
       streams = new StreamListener(config().address().streams(), tls, peers, services, node.log());
     }

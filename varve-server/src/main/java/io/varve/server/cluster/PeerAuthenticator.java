@@ -12,6 +12,7 @@ import io.varve.server.http.HttpExchange;
 import io.varve.server.remote.ApiProtocol;
 import io.varve.server.tls.PeerIdentity;
 import java.util.Objects;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -21,10 +22,14 @@ final class PeerAuthenticator implements Authenticator {
   /// A header with the caller as percent-encoded JSON.
   static final String CALLER = "Varve-Caller";
 
-  private final MemberRegistry registry;
+  private final Supplier<Roster> members;
+  private final Runnable refresh;
 
-  PeerAuthenticator(MemberRegistry registry) {
-    this.registry = registry;
+  /// @param members the last known members
+  /// @param refresh reads the members again
+  PeerAuthenticator(Supplier<Roster> members, Runnable refresh) {
+    this.members = members;
+    this.refresh = refresh;
   }
 
   @Override
@@ -36,8 +41,12 @@ final class PeerAuthenticator implements Authenticator {
       throw new ApiException(
           Problem.of(401, "unauthorized", "this port is only for the cluster's hosts", null), e);
     }
+    return authenticate(peer, exchange.header(CALLER));
+  }
+
+  Login authenticate(PeerIdentity peer, @Nullable String callerHeader) {
     HostRecord host = admit(peer);
-    Caller sent = caller(exchange.header(CALLER));
+    Caller sent = caller(callerHeader);
     // COMMAND would mean that the caller shares this process's directory and standard input.
     Channel channel = sent.channel() == Channel.COMMAND ? Channel.SOCKET : sent.channel();
     Caller caller = new Caller(sent.name(), sent.role(), sent.pools(), channel, host.name());
@@ -61,11 +70,11 @@ final class PeerAuthenticator implements Authenticator {
           Problem.of(
               403, "witness", "a witness cannot send requests", "Run the command on a host."));
     }
-    if (!registry.roster().admits(peer)) {
+    if (!members.get().admits(peer)) {
       // It may have joined a moment ago.
-      registry.view();
+      refresh.run();
     }
-    Roster roster = registry.roster();
+    Roster roster = members.get();
     if (!roster.admits(peer)) {
       throw new ApiException(
           Problem.of(
