@@ -80,7 +80,9 @@ final class SparseBytes {
   /// Shrinks or extends the content.
   void truncate(long newSize) {
     if (newSize < size) {
-      punch(newSize, (size - newSize + 2L * BLOCK - 1) / BLOCK * BLOCK);
+      // By block number, because the end of the last possible block does not fit in a long.
+      blocks.tailMap(Math.ceilDiv(newSize, BLOCK)).clear();
+      clear(newSize, newSize + Math.min(size - newSize, BLOCK - newSize % BLOCK));
     }
     size = newSize;
   }
@@ -124,6 +126,7 @@ final class SparseBytes {
     while (blocks.containsKey(next)) {
       next++;
     }
-    return new Storage.DataRange(start, Math.min(next * BLOCK, size) - start);
+    long end = next > size / BLOCK ? size : next * BLOCK;
+    return new Storage.DataRange(start, end - start);
   }
 }

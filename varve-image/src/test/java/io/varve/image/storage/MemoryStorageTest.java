@@ -51,6 +51,21 @@ class MemoryStorageTest {
   }
 
   @Test
+  void truncatesAndFindsDataAtTheLargestSize() throws IOException {
+    MemoryStorage storage = MemoryStorage.holding("memory", new byte[] {1, 2});
+    storage.write(Long.MAX_VALUE - 1, ByteBuffer.wrap(new byte[] {3}));
+    MemoryStorage truncated = storage.copy("truncated");
+
+    truncated.truncate(1);
+    truncated.truncate(2);
+
+    assertThat(truncated.toByteArray()).containsExactly(1, 0);
+    assertThat(truncated.allocatedBytes()).isEqualTo(4096);
+    assertThat(storage.nextData(4096))
+        .isEqualTo(new Storage.DataRange(Long.MAX_VALUE - 4095, 4095));
+  }
+
+  @Test
   void holdsFarMoreThanMemory() throws IOException {
     MemoryStorage storage = new MemoryStorage("memory");
     storage.write(1L << 50, ByteBuffer.wrap(new byte[] {1}));
