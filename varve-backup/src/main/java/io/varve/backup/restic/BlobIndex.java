@@ -2,6 +2,7 @@
 package io.varve.backup.restic;
 
 import io.varve.backup.store.ObjectStore;
+import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,16 +16,21 @@ import tools.jackson.databind.node.ObjectNode;
 /// The merged index files of a repository, in about 60 bytes for each blob. A blob may be in
 /// several packs. Thread-safe.
 public final class BlobIndex {
-  private static final int FIELDS = 4;
+  private static final int FIELDS = 5;
+  private static final int NEXT = 4;
 
   private final List<Id> packs = new ArrayList<>();
   private long[] ids = new long[4 * 1024];
 
-  /// For each blob: twice its pack's number plus 1 for a tree, offset, length and plain length.
+  /// For each blob: twice its pack's number plus 1 for a tree, offset, length, plain length, and
+  /// the next entry of its slot.
   private int[] fields = new int[FIELDS * 1024];
 
-  /// Open addressing; 1 plus the number of a blob, or 0.
+  /// The newest entry of each hash chain. An entry is 1 plus the number of a blob, or 0 for none.
   private int[] slots = new int[4096];
+
+  /// The ids in an index file are not verified, so its author must not be able to predict slots.
+  private final long seed = new SecureRandom().nextLong();
 
   private int count;
 
@@ -41,7 +47,7 @@ public final class BlobIndex {
     fields[FIELDS * count + 1] = (int) blob.offset();
     fields[FIELDS * count + 2] = blob.length();
     fields[FIELDS * count + 3] = blob.plainLength();
-    if (2 * count >= slots.length) {
+    if (count >= slots.length) {
       slots = new int[2 * slots.length];
       for (int i = 0; i < count; i++) {
         link(i);
@@ -51,21 +57,28 @@ public final class BlobIndex {
   }
 
   private void link(int number) {
-    int slot = (int) ids[4 * number] & (slots.length - 1);
-    while (slots[slot] != 0) {
-      slot = (slot + 1) & (slots.length - 1);
-    }
+    int slot = slot(Id.at(ids, number));
+    fields[FIELDS * number + NEXT] = slots[slot];
     slots[slot] = number + 1;
   }
 
-  /// All places of a blob.
+  private int slot(Id id) {
+    return (int) mix(mix(mix(mix(seed ^ id.a()) ^ id.b()) ^ id.c()) ^ id.d()) & (slots.length - 1);
+  }
+
+  /// The finalizer of SplitMix64.
+  private static long mix(long value) {
+    long bits = (value ^ (value >>> 30)) * 0xbf58476d1ce4e5b9L;
+    bits = (bits ^ (bits >>> 27)) * 0x94d049bb133111ebL;
+    return bits ^ (bits >>> 31);
+  }
+
+  /// All places of a blob, in the order in which they were added.
   public synchronized List<Blob> find(Id id, boolean tree) {
     List<Blob> found = new ArrayList<>(1);
-    for (int slot = (int) id.a() & (slots.length - 1);
-        slots[slot] != 0;
-        slot = (slot + 1) & (slots.length - 1)) {
-      int at = FIELDS * (slots[slot] - 1);
-      if (id.equals(Id.at(ids, slots[slot] - 1)) && ((fields[at] & 1) == 1) == tree) {
+    for (int entry = slots[slot(id)]; entry != 0; entry = fields[FIELDS * (entry - 1) + NEXT]) {
+      int at = FIELDS * (entry - 1);
+      if (id.equals(Id.at(ids, entry - 1)) && ((fields[at] & 1) == 1) == tree) {
         found.add(
             new Blob(
                 id,
@@ -76,7 +89,7 @@ public final class BlobIndex {
                 fields[at + 3]));
       }
     }
-    return found;
+    return found.reversed();
   }
 
   public boolean contains(Id id, boolean tree) {

@@ -3,12 +3,15 @@ package io.varve.backup.restic;
 
 import io.varve.backup.store.Digests;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The SHA-256 hash that names a blob or a file of the repository.
-public record Id(long a, long b, long c, long d) {
+///
+/// It is comparable so that a hash table stays fast if made-up ids have the same hash code.
+public record Id(long a, long b, long c, long d) implements Comparable<Id> {
   public static final int LENGTH = 32;
 
   private static final Pattern HEX = Pattern.compile("[0-9a-f]{64}");
@@ -58,6 +61,12 @@ public record Id(long a, long b, long c, long d) {
   /// The eight digits that restic prints.
   public String abbreviated() {
     return toString().substring(0, 8);
+  }
+
+  @Override
+  public int compareTo(Id other) {
+    return Arrays.compareUnsigned(
+        new long[] {a, b, c, d}, new long[] {other.a, other.b, other.c, other.d});
   }
 
   @Override

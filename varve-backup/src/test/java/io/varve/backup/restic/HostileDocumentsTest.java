@@ -10,7 +10,9 @@ import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.Throttle;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +23,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class HostileDocumentsTest {
   private static final Id ID = new Id(1, 1, 1, 1);
+
+  /// Enough entries for a quadratic algorithm to exceed the time limit.
+  private static final int MANY = 500_000;
 
   @TempDir Path folder;
 
@@ -58,6 +63,42 @@ class HostileDocumentsTest {
     }
 
     assertThat(new BlobReader(repository, index, _ -> {}).readAvailable(ids)).isEmpty();
+  }
+
+  @Test
+  void anIndexWhoseIdsDifferOnlyInAFewBits() {
+    BlobIndex index = new BlobIndex();
+    for (long i = 0; i < MANY; i++) {
+      index.add(new Blob(new Id(0, 0, 0, i << 40), false, ID, i, 1, 0));
+    }
+
+    for (long i = 0; i < MANY; i++) {
+      assertThat(index.find(new Id(0, 0, 0, i << 40), false).getFirst().offset()).isEqualTo(i);
+    }
+  }
+
+  @Test
+  void anIndexThatRepeatsOneBlob() {
+    BlobIndex index = new BlobIndex();
+    for (long i = 0; i < MANY; i++) {
+      index.add(new Blob(ID, false, ID, i, 1, 0));
+    }
+
+    assertThat(index.find(ID, false).stream().mapToLong(Blob::offset).toArray())
+        .hasSize(MANY)
+        .isSorted();
+    assertThat(index.contains(ID, true)).isFalse();
+  }
+
+  /// A backup and a check collect the ids of missing packs in hash sets.
+  @Test
+  void packIdsWithTheSameHashCode() {
+    Set<Id> packs = new HashSet<>();
+    for (long i = 0; i < MANY / 2; i++) {
+      packs.add(new Id(0, 0, 0, i << 32 | i));
+    }
+
+    assertThat(packs.size()).isEqualTo(MANY / 2);
   }
 
   @Test
