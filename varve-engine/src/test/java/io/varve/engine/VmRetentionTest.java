@@ -3,8 +3,12 @@ package io.varve.engine;
 
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.RemarkRow.Mark;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DiskSpec;
@@ -16,6 +20,7 @@ import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,6 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Which snapshots of a VM with the disks `a` and `b` retention and expiry must spare.
 class VmRetentionTest {
+  private static final int CLUSTER_BITS_FIELD = 20;
   private static final Schedules.Hooks NO_SNAPSHOTS =
       new Schedules.Hooks() {
         @Override
@@ -134,6 +140,67 @@ class VmRetentionTest {
     Files.move(mount, root.resolve("unmounted"));
 
     assertThat(pass(1)).containsExactly("s");
+  }
+
+  /// Runs upkeep an hour later, while the image of `b` has an invalid cluster size.
+  private List<UpkeepEvent> upkeepWithADamagedImage() throws IOException {
+    Path image = varve.disks().path(at("b"));
+    byte[] intact = Files.readAllBytes(image);
+    Files.write(image, ByteBuffer.wrap(intact.clone()).putInt(CLUSTER_BITS_FIELD, 0).array());
+    machine.bed.passes(Duration.ofHours(1));
+    List<UpkeepEvent> events = upkeep(false);
+    assertThatNoException().isThrownBy(() -> varve.schedules().list());
+    Files.write(image, intact);
+    return events;
+  }
+
+  @Test
+  void nothingExpiresWhileTheImageOfADiskThatMayNeedItIsDamaged() throws IOException {
+    open(false);
+    varve.vms().snapshot("shop", "s", VmSnapshotSpec.PLAIN);
+    makeReplicationBase("s");
+    varve.schedules().expire(at("a@s"), TestBed.START.plus(Duration.ofMinutes(30)));
+    varve.schedules().expire(at("b@s"), TestBed.START.plus(Duration.ofMinutes(30)));
+
+    List<UpkeepEvent> events = upkeepWithADamagedImage();
+
+    assertThat(machine.snapshots("a")).containsExactly("s");
+    assertThat(events)
+        .extracting(UpkeepEvent::kind, UpkeepEvent::subject)
+        .contains(tuple(Kind.FAILED, "VM shop"));
+  }
+
+  @Test
+  void aScheduleDeletesNothingWhileTheImageOfADiskThatMayNeedItIsDamaged() throws IOException {
+    open(false);
+    schedule("vm:shop", 1);
+    makeReplicationBase(pass(1).getFirst());
+    List<String> both = pass(1);
+
+    upkeepWithADamagedImage();
+
+    assertThat(machine.snapshots("a")).hasSize(2).isEqualTo(both);
+  }
+
+  @Test
+  void theSnapshotWithTheHighestSequenceNumberCountsAsTheLatest() throws IOException {
+    open(true);
+    schedule("vm:shop", 3);
+    List<String> all = pass(3);
+    UUID first = varve.snapshots().show(at("a@" + all.getFirst())).id();
+    machine.bed.changeRows(tx -> {
+      DiskRow disk = tx.disksNamed("a").getFirst();
+      RemarkRow row = RemarkRow.of(tx, disk, first);
+      Mark old = row.mark();
+      long next = RemarkRow.nextSequence(tx, disk.pool());
+      row.withMark(new Mark(old.origin(), old.name(), old.taken(), next, old.vm()))
+          .store(tx, disk.pool());
+    });
+
+    schedule("vm:shop", 1);
+    upkeep(false);
+
+    assertThat(machine.snapshots("a")).containsExactly(all.getFirst(), all.getLast());
   }
 
   @Test
