@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.stream.Stream;
 
 /// The class that Jazzer calls. `dev/fuzz` sets the system properties.
 public final class Fuzzer {
@@ -22,8 +21,7 @@ public final class Fuzzer {
       ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
   private static final Duration BUDGET = Duration.ofSeconds(Long.getLong("varve.fuzz.seconds"));
 
-  private static long storedInputs;
-  private static long runs;
+  private static Path stopFile;
   private static Harness harness;
   private static Watchdog watchdog;
 
@@ -39,21 +37,19 @@ public final class Fuzzer {
       Files.write(state.resolve("seeds").resolve(seed.name()), seed.input());
     }
     Files.write(state.resolve("dictionary"), boundaries());
-    try (Stream<Path> files = Files.walk(state)) {
-      storedInputs = files.filter(Files::isRegularFile).count();
-    }
+    stopFile = state.resolve("stop");
+    Files.deleteIfExists(stopFile);
     watchdog = new Watchdog(state.resolve("findings"));
     Thread.ofPlatform().daemon().name("watchdog").start(watchdog::watch);
   }
 
-  public static void fuzzerTestOneInput(byte[] input) {
+  public static void fuzzerTestOneInput(byte[] input) throws IOException {
     watchdog.running(input);
     harness.run(input);
     watchdog.running(null);
     // libFuzzer can limit only the elapsed time, which would make a run shorter on a busy machine.
-    if (++runs > storedInputs && PROCESS.getProcessCpuTime() >= BUDGET.toNanos()) {
-      System.err.println("stat::number_of_executed_units: " + runs);
-      Runtime.getRuntime().halt(0);
+    if (PROCESS.getProcessCpuTime() >= BUDGET.toNanos()) {
+      Files.writeString(stopFile, "stop");
     }
   }
 
