@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(Rotated.Condition.class)
 public @interface Rotated {
-  /// The slice that runs it: 0, 1 or 2.
+  /// The slices that run it have this remainder modulo 3.
   int value();
 
   /// Disables the classes of the other slices.
@@ -24,9 +24,9 @@ public @interface Rotated {
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
       Integer selected = Integer.getInteger("varve.slice");
       Rotated rotated = context.getRequiredTestClass().getAnnotation(Rotated.class);
-      return selected == null || rotated == null || rotated.value() == selected
+      return selected == null || rotated == null || rotated.value() == selected % 3
           ? ConditionEvaluationResult.enabled("its slice is selected")
-          : ConditionEvaluationResult.disabled("runs in slice " + rotated.value());
+          : ConditionEvaluationResult.disabled("runs in every third slice from " + rotated.value());
     }
   }
 }

@@ -8,8 +8,12 @@ import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/// Selects the default suite or, with `-Dvarve.extended` and in long runs, the extended one.
+/// Selects the default suite or, with `-Dvarve.extended` and in long runs, the extended one. With
+/// `-Dvarve.slice`, the default suite includes one part of the extended one.
 public final class Suite implements ExecutionCondition {
+  /// The number of parts. `.ci/run` has three slices for each, one for each value of [Rotated].
+  static final int PARTS = 12;
+
   private static final int SAMPLE_STEP = 3;
 
   public static boolean isExtended() {
@@ -17,18 +21,28 @@ public final class Suite implements ExecutionCondition {
         || !System.getProperty(Seeds.ITERATIONS, "").isBlank();
   }
 
-  /// All cases in the extended suite; otherwise every third one, beginning with the first.
-  public static <T> Stream<T> sample(Stream<T> cases) {
-    List<T> all = cases.toList();
-    return IntStream.range(0, all.size())
-        .filter(i -> isExtended() || i % SAMPLE_STEP == 0)
-        .mapToObj(all::get);
+  /// The selected part of the extended suite, or -1.
+  private static int part() {
+    Integer slice = Integer.getInteger("varve.slice");
+    return slice == null ? -1 : slice / 3 % PARTS;
   }
 
+  /// All cases in the extended suite; otherwise every third one. The part selects the first.
+  public static <T> Stream<T> sample(Stream<T> cases) {
+    return isExtended() ? cases : sample(cases.toList(), Math.max(0, part()));
+  }
+
+  static <T> Stream<T> sample(List<T> all, int part) {
+    int first = part % Math.clamp(all.size(), 1, SAMPLE_STEP);
+    return IntStream.range(0, all.size()).filter(i -> i % SAMPLE_STEP == first).mapToObj(all::get);
+  }
+
+  /// A whole class is in one part, because its tests may build on each other.
   @Override
   public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-    return isExtended()
-        ? ConditionEvaluationResult.enabled("the extended suite is selected")
-        : ConditionEvaluationResult.disabled("runs only with -Dvarve.extended");
+    int part = Math.floorMod(context.getRequiredTestClass().getSimpleName().hashCode(), PARTS);
+    return isExtended() || part == part()
+        ? ConditionEvaluationResult.enabled("its part of the extended suite is selected")
+        : ConditionEvaluationResult.disabled("runs with -Dvarve.extended, or in part " + part);
   }
 }
