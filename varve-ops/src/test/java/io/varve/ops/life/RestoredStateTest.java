@@ -4,6 +4,8 @@ package io.varve.ops.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.api.scrub.Scrub;
@@ -55,6 +57,26 @@ final class RestoredStateTest {
 
     assertThat(site.upkeep(site.kvm1).exitCode()).isZero();
     assertThat(site.trial("web", null)).isEqualTo(web.state);
+  }
+
+  /// The restored snapshots count for the new schedule, so none may be due.
+  @Test
+  void protectingARestoredVmTakesTheReplicaFromItsFormerHostAtOnce() throws IOException {
+    ProtectVm protect =
+        new ProtectVm("web", "3h", List.of("nas:vault"), null, null, null, List.of(), false);
+    web.write("vda", 1, 1);
+    site.kvm1.call(ProtectionOperations.PROTECT, protect);
+    Guest restored = site.restore(site.kvm2, "main", "web", null);
+    GuestState replicated = restored.state;
+    restored.write("vda", 0, 2);
+
+    assertThat(site.kvm2.call(ProtectionOperations.PROTECT, protect).ok()).isTrue();
+
+    web.write("vda", 0, 3);
+    assertThat(site.upkeep(site.kvm1).exitCode()).isEqualTo(1);
+    assertThat(site.trial("web", null)).isEqualTo(replicated);
+    assertThat(site.upkeep(site.kvm2).exitCode()).isZero();
+    assertThat(site.trial("web", null)).isEqualTo(restored.state);
   }
 
   @Test
