@@ -28,7 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("package")
 @Rotated(0)
 class PackageIT {
-  private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 3 : 42;
+  /// The time between two runs of upkeep. From three hours on, retention sees a jump of the clock.
+  private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 2 : 42;
 
   private static final int LONGEST_MINUTES =
       Integer.getInteger("varve.iterations", 0) > 0 ? 60 : 15;
