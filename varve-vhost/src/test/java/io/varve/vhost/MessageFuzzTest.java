@@ -125,7 +125,7 @@ class MessageFuzzTest extends VhostTestBase {
         default ->
             mutator.mutate(
                 sent.bytes.getInt(0) == SET_MEM_TABLE
-                    ? sent.bytes.slice(12, 8)
+                    ? sent.bytes.slice(12, Math.min(8, payload))
                     : sent.bytes.slice(12, payload));
       }
     }
