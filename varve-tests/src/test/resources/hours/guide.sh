@@ -188,7 +188,9 @@ page troubleshooting 's/^varve snapshot show shop@sunday/! &/'
 mkdir /mnt/moved
 mv /srv/varve /mnt/moved/
 varve pool rescan /mnt/moved/varve --yes
-varve doctor
+varve doctor --fix
+[ "$(virsh domblklist shop | awk '/vda/ { print $2 }')" = "$(varve disk path shop)" ] ||
+  fail "the domain has not followed its pool"
 
 # The disks outlive the program.
 shop=$(varve disk path shop)
