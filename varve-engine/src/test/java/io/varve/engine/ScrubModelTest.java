@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random operations with killed and cancelled jobs. Good data never raises an alarm, and a flipped
@@ -66,6 +67,12 @@ final class ScrubModelTest {
       assertThat(integrity.status("p").pending()).isZero();
       rotIsNeverHidden(integrity);
     }
+  }
+
+  /// This history cancels a merge that was killed before it had copied anything.
+  @Test
+  void aCancelledMergeRaisesNoAlarm() throws IOException {
+    checksumsSurviveEveryOperation(new Seed(702371961217L));
   }
 
   private void rotIsNeverHidden(Integrity integrity) throws IOException {

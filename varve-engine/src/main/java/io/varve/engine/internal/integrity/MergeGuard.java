@@ -93,7 +93,8 @@ public final class MergeGuard {
         || Files.exists(new ChecksumFiles(site).file(layer.id()));
   }
 
-  private void markAltered(List<LayerRow> layers) {
+  /// Before a job changes the parts of these retired layers that nothing reads.
+  public void markAltered(List<LayerRow> layers) {
     context.write(
         tx -> layers.forEach(each -> ChecksumRow.change(tx, each, ChecksumRow::asAltered)));
   }

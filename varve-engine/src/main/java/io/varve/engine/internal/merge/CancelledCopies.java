@@ -2,6 +2,7 @@
 package io.varve.engine.internal.merge;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
@@ -63,6 +64,8 @@ final class CancelledCopies {
     job.alone(() -> {
       try (FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.KEY_CHANGER)) {
         long before = Qcow2Space.allocatedBytes(file);
+        // The merge may have ended before it marked them.
+        new MergeGuard(context, job).markAltered(rows.subList(1, keeper + 1));
         free(kept, rows.subList(0, keeper));
         job.freed(before - Qcow2Space.allocatedBytes(file));
       } catch (ImageInUseException _) {
