@@ -71,7 +71,7 @@ final class HostTakeover extends Action {
         session.callServer(
             TakeoverOperations.TAKE_OVER, new TakeOverHost(host, restart, pools, waitSeconds));
     session.answer(result, TakeoverText.lines(result));
-    if (restart && result.vms().stream().anyMatch(vm -> vm.problem() != null)) {
+    if (!TakeoverText.isComplete(result, restart)) {
       session.exitWith(ExitCode.ERROR);
     }
   }
