@@ -88,7 +88,7 @@ final class Leaving {
   }
 
   private void handOverVote(ClusterNode node, HostRecord self) throws IOException {
-    VoterPlan plan = node.voters().plan();
+    VoterPlan plan = node.voters().measuredPlan();
     if (plan.memberOf(self).isEmpty()) {
       return;
     }
@@ -115,7 +115,7 @@ final class Leaving {
   FormerMember remove(RemoveMember request) throws IOException {
     ClusterNode node = membership.requireNode();
     node.config().authority();
-    VoterPlan plan = node.voters().plan();
+    VoterPlan plan = node.voters().measuredPlan();
     UUID id = plan.roster().view(null).named(request.name()).id();
     HostRecord host = plan.roster().find(id).orElseThrow();
     if (id.equals(node.hostId())) {

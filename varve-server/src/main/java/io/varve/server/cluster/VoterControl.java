@@ -6,6 +6,8 @@ import io.varve.server.etcd.EtcdMembers.EtcdMember;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
 
 /// Carries out this host's part of the [VoterPlan]. Thread-safe.
 final class VoterControl {
@@ -35,6 +37,13 @@ final class VoterControl {
     VoterPlan plan = new VoterPlan(registry.roster(), members, health.problems().keySet());
     registry.setVoters(plan.voterIds());
     return plan;
+  }
+
+  /// The same with the health of each voter measured now, for a decision that is made only once.
+  VoterPlan measuredPlan() throws IOException {
+    VoterPlan plan = plan();
+    Set<UUID> failing = health.failingNow(plan.roster().withVoters(plan.voterIds()));
+    return new VoterPlan(plan.roster(), plan.members(), failing);
   }
 
   boolean isManaged() {

@@ -6,9 +6,11 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +40,7 @@ final class VoterHealth implements Closeable {
     problems.keySet().retainAll(roster.voters());
     for (HostRecord voter : roster.hosts()) {
       if (roster.voters().contains(voter.id())) {
-        String problem = probe(voter.address().etcdClientUrl());
+        String problem = probe(gateway(voter.address().etcdClientUrl()));
         problems.compute(voter.id(), (_, _) -> problem);
       }
     }
@@ -47,12 +49,31 @@ final class VoterHealth implements Closeable {
     }
   }
 
-  private @Nullable String probe(URI endpoint) throws IOException {
+  /// Probes the live voters now. The result of [#measure] can be several seconds old.
+  Set<UUID> failingNow(Roster roster) throws IOException {
+    Set<UUID> failing = new HashSet<>();
+    for (HostRecord voter : roster.hosts()) {
+      if (roster.voters().contains(voter.id()) && roster.isAlive(voter)) {
+        try (EtcdGateway gateway = config.gateway(() -> List.of(voter.address().etcdClientUrl()))) {
+          if (probe(gateway) != null) {
+            failing.add(voter.id());
+          }
+        }
+      }
+    }
+    return failing;
+  }
+
+  private EtcdGateway gateway(URI endpoint) throws IOException {
     EtcdGateway gateway = gateways.get(endpoint);
     if (gateway == null) {
       gateway = config.gateway(() -> List.of(endpoint));
       gateways.put(endpoint, gateway);
     }
+    return gateway;
+  }
+
+  private static @Nullable String probe(EtcdGateway gateway) {
     try {
       List<String> errors = gateway.errors(PATIENCE);
       return errors.isEmpty() ? null : String.join("; ", errors);

@@ -98,6 +98,22 @@ public final class ClusterBed implements AutoCloseable {
     return nodes.get(number - 1);
   }
 
+  /// Waits until each host has its lease, and sees all members alive and all voters healthy.
+  public void awaitHealthy() {
+    await(
+        "a healthy cluster",
+        () ->
+            nodes.stream()
+                .map(Node::cluster)
+                .allMatch(cluster -> cluster.holdsLease() && isHealthy(cluster.view())));
+  }
+
+  private static boolean isHealthy(ClusterView view) {
+    return view.hasQuorum()
+        && view.etcdProblems().isEmpty()
+        && view.members().stream().allMatch(Member::alive);
+  }
+
   public static void await(String what, BooleanSupplier condition) {
     long start = System.nanoTime();
     while (!condition.getAsBoolean()) {

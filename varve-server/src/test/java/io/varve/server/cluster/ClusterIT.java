@@ -4,6 +4,7 @@ package io.varve.server.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
 
 import io.varve.api.ApiException;
 import io.varve.api.Channel;
@@ -47,9 +48,9 @@ import io.varve.server.etcd.EtcdGateway;
 import io.varve.server.etcd.EtcdKeys;
 import io.varve.server.tls.Fingerprint;
 import io.varve.server.tls.ServerTrust;
+import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -294,7 +295,7 @@ class ClusterIT {
 
   @Test
   @Order(8)
-  void etcdOutlivesItsServerAndIsStartedAgainIfItDies() throws IOException {
+  void etcdOutlivesItsServer() throws IOException {
     List<ProcessHandle> before = h1.etcd();
     assertThat(before).hasSize(1);
     h1.stop();
@@ -304,15 +305,28 @@ class ClusterIT {
     h1.start();
     ClusterBed.await("h1 has a lease", () -> node(h1).heartbeat().lease() != 0);
     assertThat(h1.etcd()).isEqualTo(before);
-
-    ProcessHandle killed = witness.etcd().getFirst();
-    killed.destroyForcibly();
-    ClusterBed.await(
-        "a new etcd", () -> witness.etcd().stream().anyMatch(each -> !each.equals(killed)));
   }
 
   @Test
   @Order(9)
+  void aRemovalNoticesAHungEtcdAndAKilledOneIsStartedAgain() throws IOException {
+    bed.awaitHealthy();
+    ProcessHandle hung = witness.etcd().getFirst();
+    ToolRun.of(List.of("kill", "-STOP", String.valueOf(hung.pid()))).ok();
+    try {
+      // If it was the leader, the election can outlast the command's timeout.
+      assertThat(refusal(() -> h2.call(ClusterOperations.REMOVE, new RemoveMember("h1", true))))
+          .isIn("majority-needed", "no-quorum");
+    } finally {
+      hung.destroyForcibly();
+    }
+    ClusterBed.await(
+        "a new etcd", () -> witness.etcd().stream().anyMatch(each -> !each.equals(hung)));
+    bed.awaitHealthy();
+  }
+
+  @Test
+  @Order(10)
   void theCreatorCanBeRemovedAndIsThenRejectedAlsoByEtcd() throws IOException {
     h1.cluster().store().put("leased", "x", Lifetime.LEASE);
     assertThat(refusal(() -> h2.call(ClusterOperations.REMOVE, new RemoveMember("h1", false))))
@@ -344,7 +358,8 @@ class ClusterIT {
     try (EtcdGateway gateway = new EtcdGateway(() -> etcd, certificate)) {
       assertThatThrownBy(() -> gateway.revision(Duration.ZERO)).isInstanceOf(IOException.class);
     }
-    assertThat(Files.readString(h2.home.resolve("cluster/etcd/etcd.log"))).contains("revoked");
+    Path log = h2.home.resolve("cluster/etcd/etcd.log");
+    ClusterBed.await("etcd logs the reason", () -> contentOf(log.toFile()).contains("revoked"));
 
     h1.start();
     h1.call(ClusterOperations.LEAVE, new LeaveCluster(true));
@@ -354,7 +369,7 @@ class ClusterIT {
   }
 
   @Test
-  @Order(10)
+  @Order(11)
   void aLostMajorityIsRebuilt() throws IOException {
     UUID id = h1.cluster().id();
     RebuildCluster rebuild = new RebuildCluster(null, null, false);
@@ -382,7 +397,7 @@ class ClusterIT {
   }
 
   @Test
-  @Order(11)
+  @Order(12)
   void theOnlyVoterHandsOverItsVoteAndTheLastMemberEndsTheCluster() throws IOException {
     h1.call(ClusterOperations.LEAVE, new LeaveCluster(false));
     ClusterStatus rest = h2.call(ClusterOperations.SHOW, new ShowCluster(false));
