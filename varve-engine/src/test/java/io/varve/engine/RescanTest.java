@@ -26,10 +26,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// The files alone bring everything back.
 final class RescanTest {
@@ -86,6 +89,63 @@ final class RescanTest {
     assertThat(bed.tree("d")).contains("(retired)<-", "s2<(retired)", "*p/d<(retired)");
     assertThat(bed.varve.snapshots().list(at("d"))).hasSize(1);
     assertThat(bed.read("c2", 0)).isEqualTo(1);
+  }
+
+  /// The missing layer is the only child of a retired one.
+  @ParameterizedTest
+  @ValueSource(strings = {"held", "retired", "recoverable"})
+  void aMissingBackingFileCanBeRestoredAfterACollection(String state) throws IOException {
+    bed.withDisk("e", 4 * MIB);
+    for (int i = 0; i < 2; i++) {
+      bed.write("e", (long) i * BLOCK, 5 + i, BLOCK);
+      snapshot("e", "v" + i);
+    }
+    bed.varve.clones().fast(at("e@v1"), List.of("clone"));
+    Path file = bed.varve.snapshots().show(at("e@v1")).file();
+    switch (state) {
+      case "held" -> bed.varve.snapshots().hold(at("e@v1"), "ann", "audit");
+      case "retired" -> bed.varve.snapshots().delete(List.of(at("e@v1")), Duration.ZERO);
+      default -> bed.varve.snapshots().delete(List.of(at("e@v1")), Duration.ofDays(1));
+    }
+    bed.varve.snapshots().delete(List.of(at("e@v0")), Duration.ZERO);
+    List<String> before = bed.tree("e");
+    Path away = Files.move(file, root.resolve("away"));
+
+    assertThat(bed.varve.pools().rescan("p").findings()).hasSize(2);
+    bed.varve.pools().collect("p");
+    Files.move(away, file);
+
+    assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
+    assertThat(bed.tree("e")).isEqualTo(before);
+    bed.varve.pools().collect("p");
+    for (String disk : List.of("e", "clone")) {
+      assertThat(List.of(bed.read(disk, 0), bed.read(disk, BLOCK))).containsExactly(5, 6);
+    }
+  }
+
+  @Test
+  void aLostBackingFileIsForgottenWithItsDisk() throws IOException {
+    Files.delete(bed.varve.snapshots().show(at("c1@inside")).file());
+    bed.varve.pools().rescan("p");
+    bed.varve.disks().delete(at("c1"), true, Duration.ZERO);
+    assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
+  }
+
+  @Test
+  void doctorNamesWhatStillDependsOnALostRetiredLayer() throws IOException {
+    bed.varve.snapshots().revert(at("d@s2"), null);
+    snapshot("d", "s3");
+    bed.varve.snapshots().revert(at("d@s1"), null);
+    Path file = bed.varve.snapshots().show(at("d@s2")).file();
+    bed.varve.snapshots().delete(List.of(at("d@s2")), Duration.ZERO);
+    Files.delete(file);
+    bed.varve.pools().rescan("p");
+
+    assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments())
+        .hasSize(2)
+        .allMatch(each -> each.cure().endsWith("varve snapshot delete p/d@s3."));
+    bed.varve.snapshots().delete(List.of(at("d@s3")), Duration.ZERO);
+    assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
   }
 
   @Test

@@ -194,7 +194,7 @@ final class FoundDisks {
   private void reportMissingBases() {
     for (FoundLayer layer : layers.values()) {
       UUID parent = layer.parent();
-      if (parent != null && !layers.containsKey(parent)) {
+      if (parent != null && scan.hasFile(layer.id()) && !scan.hasFile(parent)) {
         scan.found(
             layer.file(),
             "its backing file "

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,6 +32,7 @@ import java.util.UUID;
 public final class PoolScan {
   private final PoolSite site;
   private final Map<UUID, FoundLayer> layers = new LinkedHashMap<>();
+  private final Set<UUID> missing = new HashSet<>();
   private final List<Finding> findings = new ArrayList<>();
 
   private final Map<UUID, String> newNames;
@@ -57,6 +59,16 @@ public final class PoolScan {
 
   Map<UUID, FoundLayer> layers() {
     return layers;
+  }
+
+  /// Adds a layer that only the metadata describes.
+  void addMissing(FoundLayer layer) {
+    layers.put(layer.id(), layer);
+    missing.add(layer.id());
+  }
+
+  boolean hasFile(UUID layer) {
+    return layers.containsKey(layer) && !missing.contains(layer);
   }
 
   /// The name of the layer's disk, including any pending rename.

@@ -8,7 +8,9 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.SnapshotKind;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -23,18 +25,41 @@ final class RecoveryHint {
   }
 
   /// If the lost layer is in the disk's chain, suggests a revert to an intact snapshot. Otherwise
-  /// only its own snapshot is lost.
+  /// suggests the next step in removing what depends on it.
   ///
   /// @param owner the disk's ID
   String without(UUID lost, UUID owner) {
     DiskRow disk = site.virtual() ? tx.disk(owner).orElse(null) : null;
-    if (disk == null) {
-      return rescan();
+    if (disk != null && reads(disk, lost)) {
+      return leave(disk, lost);
     }
-    if (!reads(disk, lost)) {
-      SnapshotRow name = tx.snapshotOfLayer(lost).orElse(null);
-      return name == null ? rescan() : "varve snapshot delete " + address(disk) + "@" + name.name();
+    return site.virtual() ? removeDependent(lost) : rescan();
+  }
+
+  /// Starts at the top of the lost layer's branch, because a rescan keeps it while it has children.
+  private String removeDependent(UUID lost) {
+    List<UUID> branch = new ArrayList<>(List.of(lost));
+    for (int i = 0; i < branch.size(); i++) {
+      // Damaged metadata may contain a cycle, which can only lead back to the first layer.
+      tx.children(branch.get(i)).stream()
+          .map(LayerRow::id)
+          .filter(child -> !child.equals(lost))
+          .forEach(branch::add);
     }
+    for (UUID layer : branch.reversed()) {
+      DiskRow disk = tx.layer(layer).flatMap(row -> tx.disk(row.disk())).orElse(null);
+      SnapshotRow name = tx.snapshotOfLayer(layer).orElse(null);
+      if (disk != null && disk.activeLayer().equals(layer)) {
+        return leave(disk, lost);
+      }
+      if (disk != null && name != null) {
+        return "varve snapshot delete " + address(disk) + "@" + name.name();
+      }
+    }
+    return branch.size() == 1 ? rescan() : "varve pool collect " + site.row().name();
+  }
+
+  private String leave(DiskRow disk, UUID lost) {
     SnapshotRow beneath = intactBelow(disk, parent(lost));
     SnapshotRow intact = beneath == null ? newestIntact(disk) : beneath;
     return intact == null

@@ -240,6 +240,7 @@ public final class Rescan {
         context.read(scan::withoutCopies);
       }
       HalfPromotes.finish(scan);
+      context.write(tx -> MissingLayers.addTo(scan, tx, site, left));
       FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
       RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
       Set<UUID> families = new HashSet<>(left.families());

@@ -20,6 +20,7 @@ import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -207,7 +208,7 @@ public final class Reaper {
       notes.add(SPARED + site.row().name());
     }
     for (LayerRow row : nameless) {
-      if (!spared.contains(row.disk())) {
+      if (!spared.contains(row.disk()) && Files.exists(site.file(row))) {
         long until = context.read(tx -> RetireLayer.until(tx, row));
         RetireLayer.mark(context, site, row.family(), row.id(), until);
       }

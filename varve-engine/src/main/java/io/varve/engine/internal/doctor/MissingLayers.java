@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.doctor;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.image.qcow2.format.VarveIdentity;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/// Carries the rows of missing backing files through a rescan. Without such a row, the file's own
+/// backing file would appear unused, and could be merged or deleted before the file is restored.
+final class MissingLayers {
+  private MissingLayers() {}
+
+  /// Adds each missing layer that a scanned one depends on, as the metadata describes it.
+  static void addTo(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
+    for (FoundLayer layer : List.copyOf(scan.layers().values())) {
+      UUID parent = layer.parent();
+      while (parent != null && !scan.layers().containsKey(parent)) {
+        Optional<FoundLayer> missing =
+            tx.layer(parent)
+                .filter(row -> row.pool().equals(site.row().id()) && !left.holds(row.family()))
+                .filter(row -> Files.notExists(site.file(row)))
+                .flatMap(row -> describe(tx, site, row));
+        missing.ifPresent(scan::addMissing);
+        parent = missing.map(FoundLayer::parent).orElse(null);
+      }
+    }
+  }
+
+  private static Optional<FoundLayer> describe(CatalogTx tx, PoolSite site, LayerRow row) {
+    Optional<DiskRow> disk = tx.disk(row.disk());
+    String diskName = disk.map(DiskRow::name).orElse("deleted");
+    long size = disk.map(DiskRow::size).orElse(0L);
+    VarveIdentity created =
+        VarveIdentity.active(row.id(), row.parent(), row.disk(), diskName, row.createdMillis());
+    return frozen(tx, row, created)
+        .map(own -> new FoundLayer(site.file(row), row.file(), own, size, false, List.of()));
+  }
+
+  /// Empty if the metadata predates the layer's snapshot.
+  private static Optional<VarveIdentity> frozen(CatalogTx tx, LayerRow row, VarveIdentity own) {
+    long at = row.frozenMillis();
+    return switch (row.role()) {
+      case ACTIVE -> Optional.empty();
+      case RETIRED -> Optional.of(own.asRetired(at));
+      case SNAPSHOT ->
+          tx.snapshotOfLayer(row.id())
+              .map(it ->
+                  own.asSnapshot(it.name(), it.id(), at).withHeld(tx.hold(it.id()).isPresent()));
+      case DELETED ->
+          tx.deletedSnapshots(row.pool()).stream()
+              .filter(it -> it.layer().equals(row.id()))
+              .findFirst()
+              .map(it -> own.asSnapshot(it.name(), it.snapshot(), at).asDeleted(it.untilMillis()));
+    };
+  }
+}
