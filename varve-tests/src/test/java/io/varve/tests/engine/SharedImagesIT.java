@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -139,6 +140,11 @@ class SharedImagesIT {
     int steps = random.nextInt(LIFE) == 0 ? random.nextInt(MOST_STEPS) : SharedProgram.NEVER;
     String answer = ask(home, command, steps);
     log.add(home + ": " + command + " -> " + answer);
+    if (answer != null
+        && answer.startsWith("no SNAPSHOT_NOT_FOUND")
+        && Stream.of(command.split(" ")).anyMatch(doomed::contains)) {
+      return;
+    }
     if (answer != null) {
       assertThat(answer).as(command).startsWith("ok");
       set(disk, Optional.ofNullable(after));

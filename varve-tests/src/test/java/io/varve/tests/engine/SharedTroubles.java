@@ -7,6 +7,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.model.DoctorReport.Ailment;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
@@ -136,7 +138,11 @@ final class SharedTroubles {
     Path file = anyLayer(false);
     Path away = folder.resolve("away.qcow2");
     log.add("moved " + file.getFileName() + " to " + away);
+    boolean needed = isBackingFile(file);
     Files.move(file, away);
+    if (needed) {
+      rescan();
+    }
     return () -> {
       // The doctor knows a layer by its header, and may have given its name back.
       if (Files.exists(away)) {
@@ -145,6 +151,18 @@ final class SharedTroubles {
       log.add("moved back");
       rescan();
     };
+  }
+
+  private boolean isBackingFile(Path layer) throws IOException {
+    try (Stream<Path> files = Files.list(layers())) {
+      for (Path file : files.filter(each -> !overlays.containsKey(each)).toList()) {
+        UUID parent = LayerFiles.identity(file).orElseThrow().parentId();
+        if (layer.endsWith(parent + ".qcow2")) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   /// Root starts a VM with an old path. What reads differently then, the doctor must tell.
@@ -250,14 +268,14 @@ final class SharedTroubles {
       log.add("kept a copy of the pool");
       copy(pool.place(), copy);
       pool.keep();
-    } else {
-      log.add("the pool comes back from its copy");
-      delete(pool.place());
-      copy(copy, pool.place());
-      pool.goBack();
-      overlays.keySet().removeIf(file -> !Files.exists(file));
+      return Cure.NONE;
     }
-    return Cure.NONE;
+    log.add("the pool comes back from its copy");
+    delete(pool.place());
+    copy(copy, pool.place());
+    pool.goBack();
+    overlays.keySet().removeIf(file -> !Files.exists(file));
+    return this::rescan;
   }
 
   static void copy(Path from, Path to) throws IOException {

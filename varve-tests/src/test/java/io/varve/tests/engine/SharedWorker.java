@@ -139,7 +139,8 @@ final class SharedWorker implements AutoCloseable {
     } else if (draw < 97) {
       take(pick(List.of("jobs", "jobs", "jobs", "collect", "compact", "look")), Map.of());
     } else {
-      take(pick(List.of("flatten " + disk, "rescan", "doctor")), Map.of());
+      // A rescan would forget a missing layer that nothing depends on.
+      take(pick(List.of("flatten " + disk, disturbed ? "look" : "rescan", "doctor")), Map.of());
     }
   }
 
