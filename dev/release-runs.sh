@@ -38,7 +38,10 @@ stock_host() {
   trap 'dev/stock-host down --crash || true; rm -rf --one-file-system "$STOCK_HOST"' EXIT
   dev/package --fast --out "$STOCK_HOST/package"
   SUITE=$1 dev/stock-host build "$STOCK_HOST"
-  dev/stock-run "$STOCK_HOST"/package/varve_*.deb
+  if ! dev/stock-run "$STOCK_HOST"/package/varve_*.deb; then
+    timeout 120 dev/stock-host run journalctl -b -n 300 --no-pager
+    return 1
+  fi
 }
 
 entry suite 'all checks and tests, with the extended suite' ./varve test --all -Dvarve.extended -Dvarve.longest=14400
