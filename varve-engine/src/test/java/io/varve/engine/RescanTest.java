@@ -27,11 +27,14 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// The files alone bring everything back.
@@ -146,6 +149,81 @@ final class RescanTest {
         .allMatch(each -> each.cure().endsWith("varve snapshot delete p/d@s3."));
     bed.varve.snapshots().delete(List.of(at("d@s3")), Duration.ZERO);
     assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
+  }
+
+  @Test
+  void metadataThatPredatesAMissingSnapshotKeepsItsBackingFile() throws IOException {
+    Path file = bed.varve.disks().path(at("c2"));
+    byte[] old = Files.readAllBytes(bed.books());
+    snapshot("c2", "later");
+    Files.write(bed.books(), old);
+    Path away = Files.move(file, root.resolve("away"));
+    bed.varve.pools().rescan("p");
+    for (String disk : List.of("c1", "d")) {
+      bed.varve.disks().delete(at(disk), true, Duration.ZERO);
+    }
+
+    Files.move(away, file);
+    assertThat(bed.varve.pools().rescan("p").findings()).isEmpty();
+    assertThat(bed.read("c2@later", 0)).isEqualTo(1);
+  }
+
+  @Test
+  void namesTheDisksAndSnapshotsThatItDrops() throws IOException {
+    Files.delete(bed.varve.disks().path(at("c2")));
+    Files.delete(bed.varve.snapshots().show(at("d@s2")).file());
+    List<String> warnings = new ArrayList<>();
+    try (Varve varve = bed.warningTo(warnings)) {
+      varve.pools().rescan("p");
+    }
+    assertThat(warnings).singleElement().asString().contains("c2", "d@s2").doesNotContain("c1");
+  }
+
+  @Test
+  void deletingASnapshotWhoseFileIsMissingDoesNotBlockItsFamily() throws IOException {
+    Files.delete(bed.varve.snapshots().show(at("c1@inside")).file());
+    bed.varve.snapshots().delete(List.of(at("c1@inside")), Duration.ofDays(1));
+    bed.varve.pools().collect("p", true);
+    snapshot("c2", "next");
+    assertThat(bed.read("c2@next", 0)).isEqualTo(1);
+  }
+
+  /// Carries out a command that `doctor` has suggested.
+  private void follow(String cure) {
+    List<String> words = List.of(cure.replaceAll(".*varve |\\.$", "").split(" "));
+    Duration grace = words.contains("--grace") ? Duration.ZERO : Duration.ofDays(1);
+    switch (words.get(0) + " " + words.get(1)) {
+      case "snapshot revert" -> bed.varve.snapshots().revert(DiskAddress.parse(words.get(2)), null);
+      case "snapshot delete" ->
+          bed.varve.snapshots().delete(List.of(DiskAddress.parse(words.get(2))), grace);
+      case "disk delete" -> bed.varve.disks().delete(DiskAddress.parse(words.get(2)), true, grace);
+      case "pool collect" -> bed.varve.pools().collect("p", words.contains("--now"));
+      case "pool rescan" -> bed.varve.pools().rescan("p");
+      default -> throw new AssertionError(cure);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"d@s1,", "d@s2,", "c1@inside,", "c1,", "c2,", "c1@inside,c1"})
+  void theFixesForALostFileLeadToACleanPool(String lost, @Nullable String deleted)
+      throws IOException {
+    bed.varve.pools().setUndelete("p", Duration.ofDays(1));
+    Path file =
+        lost.contains("@")
+            ? bed.varve.snapshots().show(at(lost)).file()
+            : bed.varve.disks().path(at(lost));
+    if (deleted != null) {
+      bed.varve.disks().delete(at(deleted), true, Duration.ofDays(1));
+    }
+    Files.delete(file);
+    for (int step = 0; ; step++) {
+      var found = bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments();
+      if (found.isEmpty()) {
+        return;
+      }
+      assertThat(step).as("%s", found).isLessThan(6);
+      follow(found.getFirst().cure());
+    }
   }
 
   @Test

@@ -321,7 +321,7 @@ final class FoundDisks {
   }
 
   private void keepAsSnapshot(FoundLayer old) throws IOException {
-    String name = RECOVERED + shortId(old.id());
+    String name = recoveredName(old.id());
     VarveIdentity kept = old.identity().asSnapshot(name, context.newId(), context.now());
     // A VM that writes to the newest layer may have this one open for reading.
     LayerFiles.relabel(old.file(), old.id(), _ -> kept);
@@ -332,6 +332,10 @@ final class FoundDisks {
             + old.identity().diskName()
             + "', left by an interrupted revert",
         "It is kept as snapshot '" + name + "'; delete that if you do not need it.");
+  }
+
+  static String recoveredName(UUID layer) {
+    return RECOVERED + shortId(layer);
   }
 
   private static String shortId(UUID id) {

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import static java.util.stream.Collectors.toSet;
+
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /// Carries the rows of missing backing files through a rescan. Without such a row, the file's own
 /// backing file would appear unused, and could be merged or deleted before the file is restored.
@@ -23,13 +29,38 @@ final class MissingLayers {
       while (parent != null && !scan.layers().containsKey(parent)) {
         Optional<FoundLayer> missing =
             tx.layer(parent)
-                .filter(row -> row.pool().equals(site.row().id()) && !left.holds(row.family()))
-                .filter(row -> Files.notExists(site.file(row)))
+                .filter(row -> isMissing(site, left, row))
                 .flatMap(row -> describe(tx, site, row));
         missing.ifPresent(scan::addMissing);
         parent = missing.map(FoundLayer::parent).orElse(null);
       }
     }
+  }
+
+  /// The disks and snapshots that the rescan is about to drop because their files are missing.
+  static List<String> dropped(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
+    Set<UUID> found = scan.layers().values().stream().map(FoundLayer::disk).collect(toSet());
+    List<String> names = new ArrayList<>();
+    for (DiskRow disk : tx.disksOfPool(site.row().id())) {
+      Predicate<UUID> gone =
+          id ->
+              !scan.layers().containsKey(id)
+                  && tx.layer(id).filter(row -> isMissing(site, left, row)).isPresent();
+      if (!found.contains(disk.id()) && gone.test(disk.activeLayer())) {
+        names.add(disk.name());
+      } else {
+        tx.snapshots(disk.id()).stream()
+            .filter(each -> each.kind() == SnapshotKind.STORAGE && gone.test(each.layer()))
+            .forEach(each -> names.add(disk.name() + "@" + each.name()));
+      }
+    }
+    return names;
+  }
+
+  private static boolean isMissing(PoolSite site, LeftAlone left, LayerRow row) {
+    return row.pool().equals(site.row().id())
+        && !left.holds(row.family())
+        && Files.notExists(site.file(row));
   }
 
   private static Optional<FoundLayer> describe(CatalogTx tx, PoolSite site, LayerRow row) {
@@ -42,11 +73,13 @@ final class MissingLayers {
         .map(own -> new FoundLayer(site.file(row), row.file(), own, size, false, List.of()));
   }
 
-  /// Empty if the metadata predates the layer's snapshot.
   private static Optional<VarveIdentity> frozen(CatalogTx tx, LayerRow row, VarveIdentity own) {
     long at = row.frozenMillis();
     return switch (row.role()) {
-      case ACTIVE -> Optional.empty();
+      // The metadata predates the snapshot. Once the file is back, a rescan reads its real name.
+      case ACTIVE ->
+          Optional.of(
+              own.asSnapshot(FoundDisks.recoveredName(row.id()), row.id(), row.createdMillis()));
       case RETIRED -> Optional.of(own.asRetired(at));
       case SNAPSHOT ->
           tx.snapshotOfLayer(row.id())

@@ -8,9 +8,12 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.SnapshotKind;
 import java.nio.file.Files;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -33,38 +36,65 @@ final class RecoveryHint {
     if (disk != null && reads(disk, lost)) {
       return leave(disk, lost);
     }
-    return site.virtual() ? removeDependent(lost) : rescan();
+    if (!site.virtual()) {
+      return rescan();
+    }
+    List<LayerRow> branch = branch(lost);
+    return removeFirst(branch, lost).orElseGet(() -> branch.size() > 1 ? collect() : rescan());
   }
 
-  /// Starts at the top of the lost layer's branch, because a rescan keeps it while it has children.
-  private String removeDependent(UUID lost) {
-    List<UUID> branch = new ArrayList<>(List.of(lost));
-    for (int i = 0; i < branch.size(); i++) {
-      // Damaged metadata may contain a cycle, which can only lead back to the first layer.
-      tx.children(branch.get(i)).stream()
-          .map(LayerRow::id)
-          .filter(child -> !child.equals(lost))
-          .forEach(branch::add);
+  /// The layer and those that depend on it, children before parents.
+  private List<LayerRow> branch(UUID lost) {
+    List<LayerRow> branch = new ArrayList<>(tx.layer(lost).stream().toList());
+    Deque<UUID> work = new ArrayDeque<>(List.of(lost));
+    while (!work.isEmpty()) {
+      for (LayerRow child : tx.children(work.remove())) {
+        // A cycle in damaged metadata can only lead back to the first layer.
+        if (!child.id().equals(lost)) {
+          branch.add(child);
+          work.add(child.id());
+        }
+      }
     }
-    for (UUID layer : branch.reversed()) {
-      DiskRow disk = tx.layer(layer).flatMap(row -> tx.disk(row.disk())).orElse(null);
-      SnapshotRow name = tx.snapshotOfLayer(layer).orElse(null);
-      if (disk != null && disk.activeLayer().equals(layer)) {
-        return leave(disk, lost);
+    return branch.reversed();
+  }
+
+  /// Removes the first of these layers that is a disk's active layer or a snapshot.
+  private Optional<String> removeFirst(List<LayerRow> layers, UUID lost) {
+    for (LayerRow layer : layers) {
+      DiskRow disk = tx.disk(layer.disk()).orElse(null);
+      SnapshotRow name = tx.snapshotOfLayer(layer.id()).orElse(null);
+      if (disk != null && disk.activeLayer().equals(layer.id())) {
+        return Optional.of(leave(disk, lost));
       }
       if (disk != null && name != null) {
-        return "varve snapshot delete " + address(disk) + "@" + name.name();
+        return Optional.of(
+            "varve snapshot delete " + address(disk) + "@" + name.name() + permanently());
       }
     }
-    return branch.size() == 1 ? rescan() : "varve pool collect " + site.row().name();
+    return Optional.empty();
   }
 
   private String leave(DiskRow disk, UUID lost) {
     SnapshotRow beneath = intactBelow(disk, parent(lost));
     SnapshotRow intact = beneath == null ? newestIntact(disk) : beneath;
-    return intact == null
-        ? "varve disk delete " + address(disk) + " --with-snapshots"
-        : revert(disk, intact);
+    if (intact != null) {
+      return revert(disk, intact);
+    }
+    // A disk cannot be deleted while its clones depend on a missing layer of it.
+    boolean owns = tx.layer(lost).filter(row -> row.disk().equals(disk.id())).isPresent();
+    List<LayerRow> clones =
+        branch(lost).stream().filter(row -> owns && !row.disk().equals(disk.id())).toList();
+    return removeFirst(clones, lost)
+        .orElse("varve disk delete " + address(disk) + " --with-snapshots" + permanently());
+  }
+
+  private String permanently() {
+    return site.row().undeleteMillis() > 0 ? " --grace none" : "";
+  }
+
+  private String collect() {
+    return "varve pool collect " + site.row().name() + " --now";
   }
 
   /// The hint for a disk that has no active layer in the metadata. Null if no snapshot is intact.

@@ -49,6 +49,10 @@ import java.util.stream.Collectors;
 /// Rebuilds a pool's metadata from its files, under the pool's lock. Data that the files do not
 /// record, such as I/O counters and the parents of compute snapshots, is kept for existing disks.
 public final class Rescan {
+  private static final String DROPPED =
+      "no longer listed, because their files are missing: %s. To keep them, restore the files and"
+          + " rescan at once: a delete or a merge can remove data that they depend on.";
+
   private final Context context;
   private final Journal journal;
   private final RenameDisk rename;
@@ -241,8 +245,12 @@ public final class Rescan {
       }
       HalfPromotes.finish(scan);
       context.write(tx -> MissingLayers.addTo(scan, tx, site, left));
+      List<String> dropped = context.read(tx -> MissingLayers.dropped(scan, tx, site, left));
       FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
       RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
+      if (!dropped.isEmpty()) {
+        context.config().progress().warning(DROPPED.formatted(String.join(", ", dropped)));
+      }
       Set<UUID> families = new HashSet<>(left.families());
       disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
       ChainIndexes.keepOnly(site, families);

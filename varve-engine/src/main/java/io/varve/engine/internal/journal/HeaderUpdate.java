@@ -10,6 +10,7 @@ import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +30,7 @@ final class HeaderUpdate {
   private int inUse;
   private ChainIndexes.@Nullable Change change;
 
-  /// @param mayBeInUse skip layers that another process has open, and those with a damaged header
+  /// @param mayBeInUse skip layers that another process has open, and damaged or missing ones
   HeaderUpdate(
       ChainIndexes indexes, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
     this.indexes = indexes;
@@ -47,7 +48,7 @@ final class HeaderUpdate {
     try {
       LayerFiles.relabel(file(layer), layer, label);
       changed.add(layer);
-    } catch (ImageInUseException e) {
+    } catch (ImageInUseException | NoSuchFileException e) {
       if (!mayBeInUse) {
         throw e;
       }

@@ -234,7 +234,7 @@ public final class Steps {
     return relabel(name, List.of(layer), change, UnaryOperator.identity());
   }
 
-  /// Like [#relabel], but skips layers that another process has open.
+  /// Like [#relabel], but skips layers that are open in another process, damaged or missing.
   public Steps relabelUnlessOpen(
       String name,
       List<UUID> layers,

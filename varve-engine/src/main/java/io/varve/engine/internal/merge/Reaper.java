@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 /// The delete itself copies no data, so it needs no space for a merge and returns quickly.
 public final class Reaper {
   private static final String NOT_MARKED =
-      "a file could not be marked as deleted because another program has it open";
+      "a file could not be marked as deleted because it is missing, or another program has it open";
   private static final String SPARED =
       "some files that the metadata lists as deleted contain other snapshots or disks, and are"
           + " kept: varve pool rescan ";
