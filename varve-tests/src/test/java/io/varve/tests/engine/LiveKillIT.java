@@ -205,7 +205,7 @@ class LiveKillIT {
     try {
       varve.vms().snapshot(VM, "after-" + round, VmSnapshotSpec.PLAIN);
       guest.await();
-      if (verb == Verb.DELETE && !common().equals(states(LiveRounds.B))) {
+      if (verb == Verb.DELETE && states(LiveRounds.B).contains(PAST)) {
         // The disks lose it one after the other; the same order deletes what is left.
         varve.vms().delete(VM, PAST, null);
       }

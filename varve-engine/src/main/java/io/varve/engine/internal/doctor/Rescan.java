@@ -49,10 +49,6 @@ import java.util.stream.Collectors;
 /// Rebuilds a pool's metadata from its files, under the pool's lock. Data that the files do not
 /// record, such as I/O counters and the parents of compute snapshots, is kept for existing disks.
 public final class Rescan {
-  private static final String DROPPED =
-      "no longer listed, because their files are missing: %s. To keep them, restore the files and"
-          + " rescan at once: a delete or a merge can remove data that they depend on.";
-
   private final Context context;
   private final Journal journal;
   private final RenameDisk rename;
@@ -249,7 +245,14 @@ public final class Rescan {
       FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
       RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
       if (!dropped.isEmpty()) {
-        context.config().progress().warning(DROPPED.formatted(String.join(", ", dropped)));
+        context
+            .config()
+            .progress()
+            .warning(
+                "no longer listed, because their files are missing: "
+                    + String.join(", ", dropped)
+                    + ". To keep them, restore the files and rescan at once: a delete or a merge"
+                    + " can remove data that they depend on.");
       }
       Set<UUID> families = new HashSet<>(left.families());
       disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
