@@ -159,8 +159,14 @@ final class VhdxLayer extends GrowingLayer {
     return tableOffset + (block + block / metadata.chunkRatio()) * Long.BYTES;
   }
 
+  /// An image that was opened for a check may still have blocks at any offset.
   private long entryOf(long at) throws IOException {
-    return table.int64(entryAt(at));
+    long entry = table.int64(entryAt(at));
+    if ((entry & STATE) >= STATE_PRESENT
+        && Long.compareUnsigned(entry & OFFSET, VhdxRegions.MAX_OFFSET) > 0) {
+      throw Refused.invalid(storage(), "a block of the VHDX has an invalid offset");
+    }
+    return entry;
   }
 
   @Override

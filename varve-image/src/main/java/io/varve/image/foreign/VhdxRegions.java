@@ -25,7 +25,7 @@ final class VhdxRegions {
   private static final int ENTRY = 32;
 
   /// Offsets within a region are added to this, also beyond the region's stated length.
-  private static final long MAX_OFFSET = 1L << 62;
+  static final long MAX_OFFSET = 1L << 62;
 
   private static final UUID BAT = UUID.fromString("2dc27766-f623-4200-9d64-115e9bfd4a08");
   private static final UUID METADATA = UUID.fromString("8b7ca206-4790-4b9a-b8fe-575f050f886e");

@@ -104,6 +104,18 @@ class HostileImagesTest {
   }
 
   @Test
+  void refusesToReadAVhdxBlockAtANegativeOffsetAfterACheck() throws IOException {
+    NewForeign.vhdx(file, 1 << 20, 0, 0, false, true, ids);
+    long table = VhdxRegions.read(file, VhdxHeader.read(file)).batOffset();
+    file.write(table, littleEndian(8).putLong(0, -1L << 32 | 6));
+
+    try (Layer layer = VhdxLayer.open(file.reopen(true), _ -> {}, true, false)) {
+      assertThatThrownBy(() -> layer.readHeld(GuestOffset.of(0), ByteBuffer.allocate(512)))
+          .isInstanceOf(CorruptImageException.class);
+    }
+  }
+
+  @Test
   void endsTheCheckOfAVdiWhoseMapIsFarBeyondItsFile() throws IOException {
     NewForeign.vdi(file, 1 << 20, false, ids);
     file.write(0x180, littleEndian(4).putInt(0, (int) VdiLayer.MOST_BLOCKS));
