@@ -15,6 +15,8 @@ import io.varve.image.storage.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Small images that once caused an unchecked exception.
 class HostileQcow2Test {
@@ -47,6 +49,18 @@ class HostileQcow2Test {
 
     assertThat(Qcow2Check.check(file, CheckProgress.NONE).sound()).isFalse();
     assertThatThrownBy(this::writeFirstByte).isInstanceOf(CorruptImageException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {-1L << 40, Long.MIN_VALUE, Long.MAX_VALUE - 511})
+  void reportsALuksHeaderAtAnImpossibleOffset(long offset) throws IOException {
+    Qcow2Create.create(file, Qcow2CreateOptions.ofSize(1 << 20).withClusterBits(9));
+    file.write(32, ByteBuffer.allocate(Integer.BYTES).putInt(0, 2));
+    ByteBuffer extensions = ByteBuffer.allocate(32);
+    extensions.putInt(0x0537be77).putInt(16).putLong(offset).putLong(1 << 20);
+    file.write(content().getInt(100), extensions.clear());
+
+    assertThat(Qcow2Check.check(file, CheckProgress.NONE).sound()).isFalse();
   }
 
   private void writeFirstByte() throws IOException {

@@ -73,7 +73,7 @@ final class References {
 
   /// True if the range can be counted: it ends less than a cluster beyond the end of the file.
   boolean inFile(long offset, long length) {
-    return offset + length - image.fileLength() < image.clusterSize();
+    return offset >= 0 && length < image.fileLength() + image.clusterSize() - offset;
   }
 
   /// Counts contiguous clusters that are all within the file.
