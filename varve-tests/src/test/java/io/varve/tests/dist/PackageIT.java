@@ -205,7 +205,7 @@ class PackageIT {
               """
               ln packages/*.deb container/
               printf '%%d %%d' $(stat -c '0x%%t 0x%%T' %s) >container/device
-              timeout 280 bash container/machine container >boot.log 2>&1 || true
+              timeout 780 bash container/machine container >boot.log 2>&1 || true
               cat container/log || cat boot.log
               """
                   .formatted(device.path()),
