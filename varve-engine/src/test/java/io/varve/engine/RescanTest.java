@@ -180,10 +180,22 @@ final class RescanTest {
   }
 
   @Test
+  void namesADroppedDiskOfWhichOnlyRetiredLayersAreLeft() throws IOException {
+    bed.varve.snapshots().delete(List.of(at("d@s1"), at("d@s2")), Duration.ZERO);
+    Files.delete(bed.varve.disks().path(at("d")));
+    List<String> warnings = new ArrayList<>();
+    try (Varve varve = bed.warningTo(warnings)) {
+      assertThat(varve.pools().rescan("p").disks()).isEqualTo(2);
+    }
+    assertThat(warnings).singleElement().asString().contains("missing: d.");
+  }
+
+  @Test
   void deletingASnapshotWhoseFileIsMissingDoesNotBlockItsFamily() throws IOException {
     Files.delete(bed.varve.snapshots().show(at("c1@inside")).file());
     bed.varve.snapshots().delete(List.of(at("c1@inside")), Duration.ofDays(1));
-    bed.varve.pools().collect("p", true);
+    assertThat(bed.varve.pools().collect("p", true).notes())
+        .anyMatch(note -> note.endsWith("varve doctor p"));
     snapshot("c2", "next");
     assertThat(bed.read("c2@next", 0)).isEqualTo(1);
   }

@@ -39,7 +39,13 @@ final class MissingLayers {
 
   /// The disks and snapshots that the rescan is about to drop because their files are missing.
   static List<String> dropped(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
-    Set<UUID> found = scan.layers().values().stream().map(FoundLayer::disk).collect(toSet());
+    Set<UUID> found =
+        scan.layers().values().stream()
+            .filter(layer ->
+                layer.role() == VarveIdentity.Role.ACTIVE
+                    || layer.role() == VarveIdentity.Role.SNAPSHOT)
+            .map(FoundLayer::disk)
+            .collect(toSet());
     List<String> names = new ArrayList<>();
     for (DiskRow disk : tx.disksOfPool(site.row().id())) {
       Predicate<UUID> gone =

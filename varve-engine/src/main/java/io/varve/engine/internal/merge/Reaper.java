@@ -208,7 +208,9 @@ public final class Reaper {
       notes.add(SPARED + site.row().name());
     }
     for (LayerRow row : nameless) {
-      if (!spared.contains(row.disk()) && Files.exists(site.file(row))) {
+      if (Files.notExists(site.file(row))) {
+        notes.add(site.file(row) + " is missing: varve doctor " + site.row().name());
+      } else if (!spared.contains(row.disk())) {
         long until = context.read(tx -> RetireLayer.until(tx, row));
         RetireLayer.mark(context, site, row.family(), row.id(), until);
       }
