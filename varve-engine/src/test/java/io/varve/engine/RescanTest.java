@@ -179,6 +179,24 @@ final class RescanTest {
     assertThat(warnings).singleElement().asString().contains("c2", "d@s2").doesNotContain("c1");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void warnsOfAFileThatReturnsAfterItsBackingFileWasRetired(boolean retired) throws IOException {
+    Path file = bed.varve.disks().path(at("c2"));
+    Path away = Files.move(file, root.resolve("away"));
+    bed.varve.pools().rescan("p");
+    if (retired) {
+      bed.varve.snapshots().delete(List.of(at("d@s1")), Duration.ZERO);
+    }
+
+    Files.move(away, file);
+    List<String> warnings = new ArrayList<>();
+    try (Varve varve = bed.warningTo(warnings)) {
+      assertThat(varve.pools().rescan("p").disks()).isEqualTo(3);
+    }
+    assertThat(warnings).hasSize(retired ? 1 : 0).allMatch(it -> it.contains(file.toString()));
+  }
+
   @Test
   void namesADroppedDiskOfWhichOnlyRetiredLayersAreLeft() throws IOException {
     bed.varve.snapshots().delete(List.of(at("d@s1"), at("d@s2")), Duration.ZERO);

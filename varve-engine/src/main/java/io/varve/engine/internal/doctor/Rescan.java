@@ -241,19 +241,10 @@ public final class Rescan {
       }
       HalfPromotes.finish(scan);
       context.write(tx -> MissingLayers.addTo(scan, tx, site, left));
-      List<String> dropped = context.read(tx -> MissingLayers.dropped(scan, tx, site, left));
+      List<String> warnings = context.read(tx -> MissingLayers.warnings(scan, tx, site, left));
       FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
       RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
-      if (!dropped.isEmpty()) {
-        context
-            .config()
-            .progress()
-            .warning(
-                "no longer listed, because their files are missing: "
-                    + String.join(", ", dropped)
-                    + ". To keep them, restore the files and rescan at once: a delete or a merge"
-                    + " can remove data that they depend on.");
-      }
+      warnings.forEach(context.config().progress()::warning);
       Set<UUID> families = new HashSet<>(left.families());
       disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
       ChainIndexes.keepOnly(site, families);
