@@ -78,6 +78,11 @@ public final class TestBed implements AutoCloseable {
     return Varve.open(config.withSteps(steps));
   }
 
+  /// Another engine, which waits with this pause.
+  Varve pausingWith(Pause pause) {
+    return Varve.open(config.withPause(pause));
+  }
+
   /// Another engine, whose warnings go to a list.
   Varve warningTo(List<String> warnings) {
     return Varve.open(config.withProgress(collecting(warnings)));

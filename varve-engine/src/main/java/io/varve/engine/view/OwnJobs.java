@@ -22,6 +22,10 @@ public interface OwnJobs {
   <T> Queued<T> collect(Supplier<T> operation);
 
   /// Runs these jobs and the merges that they queue, and returns their states. Other jobs of their
-  /// families are completed only if they have no data left to move.
+  /// families are completed only if they have no data left to move. Waits for those that a server
+  /// or a timer has started first.
   List<JobView> runOnly(List<UUID> jobs);
+
+  /// Runs one job, regardless of its time window. Waits for it if it is running elsewhere.
+  JobView runNow(UUID job);
 }

@@ -19,6 +19,7 @@ import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.InstantClone;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PromoteOutcome;
+import io.varve.engine.view.OwnJobs;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -28,6 +29,7 @@ import io.varve.ops.job.JobResults;
 import io.varve.ops.job.QueuedJobs;
 import java.util.List;
 import java.util.Objects;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The handlers of [CloneOperations].
@@ -98,8 +100,9 @@ public final class CloneHandlers {
     DiskAddress disk = Addresses.disk(request.pool(), request.disk());
     Varve varve = context.varve();
     FlattenPreview preview = varve.clones().previewFlatten(disk);
-    String id = varve.clones().flatten(disk).toString();
-    JobView job = request.background() ? varve.jobs().show(id) : varve.jobs().run(id);
+    UUID id = varve.clones().flatten(disk);
+    JobView job =
+        request.background() ? varve.jobs().show(id.toString()) : OwnJobs.of(varve).runNow(id);
     return result(preview, JobResults.of(varve, job));
   }
 

@@ -16,6 +16,7 @@ import io.varve.engine.model.CollectOutcome;
 import io.varve.engine.model.CompactionPlan;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.view.OwnJobs;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.QueuedJobs;
@@ -75,7 +76,7 @@ final class PoolMaintenance {
               step.freedBytes(),
               step.job()));
       if (step.job() != null && !request.background()) {
-        jobs.add(varve.jobs().run(step.job().toString()));
+        jobs.add(OwnJobs.of(varve).runNow(step.job()));
       }
     }
     return new Compaction(

@@ -105,17 +105,24 @@ public final class JobsImpl implements Jobs, OwnJobs {
 
   @Override
   public JobView run(String id) {
-    return Problems.guard(() -> {
-      UUID job = find(id).id();
-      Set<UUID> disks = disksOf(List.of(job));
-      JobRow row = runner.run(job, true);
-      // A compaction waits for VMs that have not reopened their chains.
-      boolean again =
-          chains.refresh(disks)
-              && row.state() == JobState.WAITING
-              && row.kind().equals(ReclaimJob.NAME);
-      return measured(again ? runner.run(job, true) : row);
-    });
+    return Problems.guard(() -> run(find(id).id(), false));
+  }
+
+  @Override
+  public JobView runNow(UUID job) {
+    return Problems.guard(() -> run(job, true));
+  }
+
+  private JobView run(UUID job, boolean await) throws IOException {
+    Set<UUID> disks = disksOf(List.of(job));
+    JobRow row = await ? runner.runOrAwait(job, true) : runner.run(job, true);
+    // A compaction waits for VMs that have not reopened their chains.
+    if (chains.refresh(disks)
+        && row.state() == JobState.WAITING
+        && row.kind().equals(ReclaimJob.NAME)) {
+      row = await ? runner.runOrAwait(job, true) : runner.run(job, true);
+    }
+    return measured(row);
   }
 
   @Override
@@ -171,7 +178,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
 
   @Override
   public List<JobView> runWith(List<UUID> jobs) {
-    return runInFamilies(jobs, _ -> true);
+    return runInFamilies(jobs, _ -> true, Set.of());
   }
 
   @Override
@@ -190,16 +197,21 @@ public final class JobsImpl implements Jobs, OwnJobs {
         row ->
             own.contains(row.id())
                 || (row.state().ready() && context.read(tx -> JobLayers.isObsolete(tx, row)));
-    return JobCollector.into(own, () -> runInFamilies(jobs, wanted));
+    return JobCollector.into(own, () -> runInFamilies(jobs, wanted, own));
   }
 
-  private List<JobView> runInFamilies(List<UUID> jobs, Predicate<JobRow> wanted) {
+  private List<JobView> runInFamilies(
+      List<UUID> jobs, Predicate<JobRow> wanted, Set<UUID> awaited) {
     return Problems.guard(() -> {
       Set<UUID> families = new HashSet<>();
       jobs.forEach(
           id -> context.read(tx -> tx.job(id)).ifPresent(job -> families.add(job.family())));
       Set<UUID> disks = disksOf(jobs);
-      Set<UUID> run = runner.runAll(row -> families.contains(row.family()) && wanted.test(row));
+      Set<UUID> run =
+          new HashSet<>(
+              runner.runAll(row -> families.contains(row.family()) && wanted.test(row), awaited));
+      // Another runner may have completed some of them already.
+      run.addAll(awaited);
       chains.refresh(disks);
       return views(run);
     });

@@ -448,7 +448,7 @@ public final class PoolsImpl implements Pools {
     long moved = 0;
     List<String> notes = new ArrayList<>(now.notes());
     for (UUID job : now.jobs()) {
-      JobRow row = jobs.run(job, false);
+      JobRow row = jobs.runOrAwait(job, false);
       freed += row.freedBytes();
       moved += row.doneBytes();
       if (row.state() != JobState.DONE) {

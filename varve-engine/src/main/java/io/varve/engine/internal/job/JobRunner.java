@@ -17,6 +17,7 @@ import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
@@ -24,6 +25,7 @@ import io.varve.image.ImageInUseException;
 import io.varve.image.storage.NoSpaceException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -43,6 +45,8 @@ import org.jspecify.annotations.Nullable;
 public final class JobRunner {
   /// Job argument; see [#waitsForServer].
   private static final String FOR_SERVER = "for-server";
+
+  private static final Duration LOCK_POLL = Duration.ofMillis(100);
 
   private final Context context;
   private final Journal journal;
@@ -76,6 +80,22 @@ public final class JobRunner {
   /// @param atAnyTime ignore the job's time window
   /// @return the job's resulting state
   public JobRow run(UUID id, boolean atAnyTime) throws IOException {
+    JobRow row = tryRun(id, atAnyTime);
+    return row == null ? require(id) : row;
+  }
+
+  /// Like [#run], but first waits until no other thread or process is running the job.
+  public JobRow runOrAwait(UUID id, boolean atAnyTime) throws IOException {
+    JobRow row = tryRun(id, atAnyTime);
+    while (row == null) {
+      Waits.pause(context.config(), LOCK_POLL);
+      row = tryRun(id, atAnyTime);
+    }
+    return row;
+  }
+
+  /// Returns null if another runner has locked the job.
+  private @Nullable JobRow tryRun(UUID id, boolean atAnyTime) throws IOException {
     JobRow row = require(id);
     PoolSite site = siteOf(row);
     JobRow effective = standing(row);
@@ -84,7 +104,7 @@ public final class JobRunner {
     }
     try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
       if (held == null) {
-        return require(id);
+        return null;
       }
       JobRow begun = begin(id, atAnyTime);
       return begun.state() == JobState.RUNNING ? work(site, begun, atAnyTime) : begun;
@@ -118,12 +138,22 @@ public final class JobRunner {
 
   /// Runs each matching runnable job once, oldest first.
   public Set<UUID> runAll(Predicate<JobRow> which) throws IOException {
+    return runAll(which, Set.of());
+  }
+
+  /// @param awaited jobs to wait for if they are running elsewhere
+  public Set<UUID> runAll(Predicate<JobRow> which, Set<UUID> awaited) throws IOException {
     // Prune first, so that every job run by this call can still be listed.
     context.read(EndedJobs::tidy);
     Set<UUID> seen = new HashSet<>();
     for (Optional<JobRow> row = next(which, seen); row.isPresent(); row = next(which, seen)) {
-      seen.add(row.get().id());
-      run(row.get().id(), false);
+      UUID id = row.get().id();
+      seen.add(id);
+      if (awaited.contains(id)) {
+        runOrAwait(id, false);
+      } else {
+        run(id, false);
+      }
     }
     return seen;
   }

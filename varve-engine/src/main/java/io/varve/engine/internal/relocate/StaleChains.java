@@ -300,7 +300,7 @@ public final class StaleChains {
     JobRow job = ActiveLayerSwitch.jobFor(context, operations.look(address));
     context.write(tx -> tx.insert(job));
     // If the freeze fails, libvirt can still copy the whole layer.
-    JobRow ended = jobs.run(job.id(), true);
+    JobRow ended = jobs.runOrAwait(job.id(), true);
     if (!operations.onDisk(address, disk -> reopen(stale.vm, disk, true))) {
       throw new BusyException(
           ProblemCode.BUSY,
