@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.Seed;
 import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -314,8 +312,7 @@ final class Campaign {
       hosts.await("h" + victim + " to stop " + writer, writer::hasExited);
     }
     for (Workload workload : affected) {
-      Path connection = hosts.bed.directory(victim).resolve("home/vms/" + workload.disk);
-      hosts.await("h" + victim + " to remove its VM", () -> Files.notExists(connection));
+      hosts.await("h" + victim + " to remove its VM", () -> !workload.isRegisteredOn(victim));
     }
   }
 

@@ -96,7 +96,9 @@ record Outages(Hosts hosts, List<Workload> workloads, Guest guest) {
         "a disk to be taken",
         () -> {
           JsonNode owners = hosts.get(third, "/owners");
+          // The list omits the pool while the failed host blocks it.
           return owners.isArray()
+              && !owners.isEmpty()
               && owners
                   .valueStream()
                   .noneMatch(each ->
@@ -112,7 +114,8 @@ record Outages(Hosts hosts, List<Workload> workloads, Guest guest) {
     hosts.awaitCluster();
     guest.requireRebooted();
     for (Workload each : affected) {
-      each.start(third);
+      // The interrupted takeover may not have reached every disk.
+      each.start(each.isRegisteredOn(first) ? first : third);
     }
   }
 

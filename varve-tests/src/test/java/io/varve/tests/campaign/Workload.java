@@ -31,11 +31,15 @@ final class Workload {
   void start(int host) throws IOException {
     hosts.post(host, "/exports", "{'disk':'main/" + disk + "'}");
     open(host);
-    // A host that has rebooted still has the VM.
-    if (Files.notExists(hosts.bed.directory(host).resolve("home/vms/" + disk))) {
+    if (!isRegisteredOn(host)) {
       register();
     }
     resume();
+  }
+
+  /// A host that has rebooted still has the VM, unless its disk was taken over.
+  boolean isRegisteredOn(int host) {
+    return Files.exists(hosts.bed.directory(host).resolve("home/vms/" + disk));
   }
 
   /// Starts a new writer on a host, and returns when it has flushed a write. The old one, if any,

@@ -160,11 +160,20 @@ class SharedImagesIT {
       finish(home, disk);
       Optional<PoolStates> found = look(disk);
       log.add(home + " finished it: " + found);
-      assertThat(found).as(command).isIn(possible(command, before, Optional.ofNullable(after)));
+      assertThat(withoutDoomed(found))
+          .as(command)
+          .isIn(
+              possible(command, before, Optional.ofNullable(after)).stream()
+                  .map(this::withoutDoomed)
+                  .toList());
       set(disk, found);
     } else {
       goOn(next, command, disk, before.orElseThrow(), Optional.ofNullable(after));
     }
+  }
+
+  private Optional<PoolStates> withoutDoomed(Optional<PoolStates> disk) {
+    return disk.map(states -> states.without(List.copyOf(doomed)));
   }
 
   /// A revert that keeps a snapshot takes that first.

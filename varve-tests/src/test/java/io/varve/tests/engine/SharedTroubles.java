@@ -274,6 +274,8 @@ final class SharedTroubles {
     delete(pool.place());
     copy(copy, pool.place());
     pool.goBack();
+    // This copy may record deletes that the restored pool never had.
+    Files.deleteIfExists(beside.resolve("books"));
     overlays.keySet().removeIf(file -> !Files.exists(file));
     return this::rescan;
   }
