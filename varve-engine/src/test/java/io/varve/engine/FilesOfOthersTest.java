@@ -23,6 +23,7 @@ import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -95,6 +96,21 @@ final class FilesOfOthersTest {
         .isInstanceOf(BusyException.class)
         .hasMessageContaining("qemu-img rebase -b '' " + mine);
     assertThat(read(mine, BLOCK)).isEqualTo(2);
+  }
+
+  /// QEMU shares the target of a block copy with no reader, and fails to start beside one.
+  @Test
+  void anUnlistedLayerIsIdentifiedWithoutAnImageLock() throws IOException {
+    byte[] old = Files.readAllBytes(bed.books());
+    bed.varve.clones().fast(at("d@s1"), "c");
+    Path unlisted = bed.varve.disks().path(at("c"));
+    Files.write(bed.books(), old);
+
+    try (FileStorage _ = FileStorage.open(unlisted, FileAccess.READ_WRITE, LockMode.KEY_CHANGER)) {
+      assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true))
+          .isInstanceOf(BusyException.class)
+          .hasMessageContaining("varve pool rescan p");
+    }
   }
 
   /// No verb removes it, so that the doctor must not ask for that.

@@ -6,10 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.format.HeaderArea;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
@@ -137,8 +140,7 @@ public final class UnknownReaders {
       while (name.find()) {
         readers.putIfAbsent(name.group(), file);
       }
-      LayerFiles.identity(file)
-          .ifPresent(own -> identities.put(file.getFileName().toString(), own));
+      identity(file).ifPresent(own -> identities.put(file.getFileName().toString(), own));
     } catch (NoSuchFileException | ImageException _) {
       // It was deleted meanwhile, or it is not a Varve layer and so has no identity.
     }
@@ -175,14 +177,21 @@ public final class UnknownReaders {
     }
   }
 
-  /// Twice as fast as opening the layer, if the header is as short as Varve writes it.
+  /// Takes no image lock: the file may be the target of another disk's block copy, which QEMU does
+  /// not start beside any reader. Parsing a short header is twice as fast as opening the layer.
   private static Optional<VarveIdentity> identity(Path file) throws IOException {
     ByteBuffer start = ByteBuffer.allocate(USUAL_HEADER);
     try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE)) {
       storage.read(0, start);
+      HeaderArea header = HeaderArea.parseStart(start.flip());
+      if (header != null) {
+        return header.identity();
+      }
+      try (Qcow2Layer layer =
+          Qcow2Layer.open(ForwardingStorage.handleOn(storage), Qcow2Options.readOnly())) {
+        return layer.identity();
+      }
     }
-    HeaderArea header = HeaderArea.parseStart(start.flip());
-    return header == null ? LayerFiles.identity(file) : header.identity();
   }
 
   /// Returns true if an unlisted file is this snapshot.
