@@ -31,6 +31,12 @@ upgrade_from() {
   campaign tests 1 "-Dvarve.previous=$previous/varve-dist/target/fast/varve" ClusterUpgradeIT
 }
 
+newer_libvirt() {
+  dev/install-test-tools --all
+  dev/with-libvirt-backports /usr/sbin/libvirtd --version | grep ' 11\.'
+  dev/with-libvirt-backports
+}
+
 # The image is built for each run, so that it has Debian's current packages.
 stock_host() {
   STOCK_HOST=$(mktemp -d)
@@ -45,18 +51,20 @@ stock_host() {
 }
 
 entry suite 'all checks and tests, with the extended suite' ./varve test --all -Dvarve.extended -Dvarve.longest=14400
-entry libvirt-11 'the libvirt tests against libvirt 11' dev/with-libvirt-backports
+entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
 entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
 
+entry image-parity "random and damaged images, compared with QEMU's tools" campaign img 100 ParityTest RandomParityTest DamagedImageTest
+entry recovery 'every variant of recovery from a crash or from outdated metadata' campaign engine 1 BooksOfAMomentIT VmAfterKillIT
 entry live-snapshots '200 snapshots under writing guests, with kills of Varve, QEMU and libvirtd' campaign tests 1 LiveVmIT LibvirtPoolIT LiveKillIT
 entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
 entry overview 'the overview of 100 running VMs' campaign tests 100 VmOverviewTest
 
 entry served-soak 'served disks through kills, stalls, power cuts and a full file system' campaign server 10 ServedSoakIT
 entry served-guest 'a guest on a served disk through 200 snapshots' campaign server 200 ServedGuestIT#aGuestNoticesNothing
-entry redo-log 'a layer that is killed at every change of its file' campaign tests 300 RedoCrashTest
+entry redo-log 'the replay of a redo log after a kill at every write' campaign tests 300 RedoCrashTest
 entry vhost-guest 'a vhost-user guest through 200 snapshots, server kills and a migration' campaign server 200 VhostGuestIT
 entry vhost-input 'damaged vhost-user rings and messages' campaign vhost 1000 RingFuzzTest MessageFuzzTest
 
@@ -65,7 +73,7 @@ entry replica-model 'random histories of a source and its replica' campaign engi
 entry life-model 'an hour of random replication, damage, restores and failbacks' campaign ops 60 VmLifeModelTest
 entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
 
-entry backup-model '20 random lives of a VM with backups' campaign ops 20 BackupLifeModelTest
+entry backup-model '20 random histories of a VM with backups' campaign ops 20 BackupLifeModelTest
 entry s3-minio 'backups on MinIO over TLS' s3_server minio-tls
 entry s3-seaweedfs 'backups on SeaweedFS' s3_server seaweedfs
 entry s3-ceph 'backups on the RADOS Gateway over TLS' s3_server radosgw-tls

@@ -21,6 +21,7 @@ public final class Fuzzer {
       ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
   private static final Duration BUDGET = Duration.ofSeconds(Long.getLong("varve.fuzz.seconds"));
 
+  private static long endOfBudget;
   private static Path stopFile;
   private static Harness harness;
   private static Watchdog watchdog;
@@ -41,6 +42,7 @@ public final class Fuzzer {
     Files.deleteIfExists(stopFile);
     watchdog = new Watchdog(state.resolve("findings"));
     Thread.ofPlatform().daemon().name("watchdog").start(watchdog::watch);
+    endOfBudget = PROCESS.getProcessCpuTime() + BUDGET.toNanos();
   }
 
   public static void fuzzerTestOneInput(byte[] input) throws IOException {
@@ -48,7 +50,7 @@ public final class Fuzzer {
     harness.run(input);
     watchdog.running(null);
     // libFuzzer can limit only the elapsed time, which would make a run shorter on a busy machine.
-    if (PROCESS.getProcessCpuTime() >= BUDGET.toNanos()) {
+    if (PROCESS.getProcessCpuTime() >= endOfBudget) {
       Files.writeString(stopFile, "stop");
     }
   }

@@ -14,6 +14,8 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ReleaseCheckTest {
   private static final String RUNS = "dev/release-runs.sh";
@@ -58,7 +60,9 @@ class ReleaseCheckTest {
     assertThat(check("first", "second").exit()).isEqualTo(1);
     Files.createFile(checkout.resolve("target/fixed"));
 
-    assertThat(check().ok().out()).doesNotContain("failed", "not run");
+    assertThat(check().ok().out())
+        .contains("fails | passed, but 2 failed before |")
+        .doesNotContain("not run");
     assertThat(checkout.resolve("target/count")).hasSize(1);
   }
 
@@ -70,10 +74,43 @@ class ReleaseCheckTest {
 
     assertThat(check().exit()).as("uncommitted").isEqualTo(2);
     commit();
-    assertThat(check("--table").out()).contains("counts | passed on ");
+    assertThat(check("--table").out()).contains("counts | outdated: passed on ");
     check().ok();
 
     assertThat(checkout.resolve("target/count")).hasSize(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "touch New.java",
+        "echo >>.gitignore; git checkout -q .gitignore; touch -d tomorrow .gitignore"
+      })
+  void aRunDuringWhichTheCodeChangesHasNoResult(String change) throws IOException {
+    create("entry first 'edits' eval '%s'\n".formatted(change));
+
+    assertThat(check().exit()).isEqualTo(1);
+    assertThat(check("--table").out()).contains("edits | not run |");
+  }
+
+  @Test
+  void anInterruptionStopsTheRunAndRecordsNoResult() throws IOException {
+    create(
+        """
+        ends_well() { trap 'touch target/stopped; exit 0' TERM; kill $PPID; for _ in {1..300}; do sleep 0.1; done; }
+        entry first 'waits' ends_well
+        """);
+
+    assertThat(check().exit()).isEqualTo(130);
+    assertThat(checkout.resolve("target/stopped")).exists();
+    assertThat(check("--table").out()).contains("waits | not run |");
+  }
+
+  @Test
+  void anEmptyNameStartsNothing() throws IOException {
+    create("entry first 'succeeds' true\n");
+
+    assertThat(check("").exit()).isEqualTo(2);
   }
 
   private void create(String runs) throws IOException {

@@ -19,6 +19,7 @@ import io.varve.testkit.QemuGuest;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
+import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -221,7 +222,7 @@ class MemoryIT {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aGuestIsResetToAnEarlierState(boolean atOnce) throws IOException {
-    assumeTrue(atOnce || !System.getProperty("varve.iterations", "").isBlank(), "one more boot");
+    assumeTrue(atOnce || Suite.isExtended(), "one more boot");
     guest.awaitProgress();
     try (RunningVm vm = connect()) {
       Path[] state = files(vm);
