@@ -75,6 +75,12 @@ final class ScrubModelTest {
     checksumsSurviveEveryOperation(new Seed(702371961217L));
   }
 
+  /// This history cancels an upward merge after a downward one has changed the lower layer.
+  @Test
+  void aCancelledMergeExposesNoChangedBlock() throws IOException {
+    checksumsSurviveEveryOperation(new Seed(1042206533232L));
+  }
+
   private void rotIsNeverHidden(Integrity integrity) throws IOException {
     Map<String, byte[]> good = new HashMap<>();
     states().forEach(state -> good.put(state, bed.readAll(state)));

@@ -17,6 +17,8 @@ import java.util.Map;
 
 /// Finds the snapshots and disks that read a range of a layer.
 final class DamageReach {
+  private static final long UNKNOWN = Long.MAX_VALUE;
+
   private DamageReach() {}
 
   private record Step(LayerRow layer, RangeSet ranges, boolean altered) {}
@@ -31,6 +33,7 @@ final class DamageReach {
     Map<LayerRow, RangeSet> reached = new LinkedHashMap<>();
     Deque<Step> work = new ArrayDeque<>(List.of(new Step(damaged, ranges, altered)));
     try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+      long end = altered && !ranges.isEmpty() ? unchangedSize(site, reader, damaged) : UNKNOWN;
       while (!work.isEmpty()) {
         Step step = work.remove();
         if (step.ranges.isEmpty()) {
@@ -42,21 +45,39 @@ final class DamageReach {
         }
         boolean coarse = step.altered && retired;
         for (LayerRow child : family.children(step.layer.id())) {
-          work.add(new Step(child, through(reader, child, step.ranges, coarse), coarse));
+          work.add(new Step(child, through(reader, child, step.ranges, coarse, end), coarse));
         }
       }
     }
     return reached;
   }
 
-  private static RangeSet through(
-      LayerReader reader, LayerRow child, RangeSet ranges, boolean coarse) throws IOException {
+  /// The layer's size if it is the one that its checksums describe.
+  private static long unchangedSize(PoolSite site, LayerReader reader, LayerRow layer)
+      throws IOException {
     try {
-      RangeSet hidden =
-          reader
-              .held(child, ranges, new RangeSet.Builder())
-              .plus(RangeSet.of(reader.layer(child).size(), Long.MAX_VALUE / 2));
-      return ranges.without(coarse ? hidden.roundedOut(Blocks.SIZE) : hidden);
+      long recorded = new ChecksumFiles(site).load(layer.id()).header().size();
+      return reader.layer(layer).size() == recorded ? recorded : UNKNOWN;
+    } catch (ChecksumFiles.Invalid _) {
+      // The verification reports that.
+      return UNKNOWN;
+    } catch (IOException e) {
+      LayerReader.requireDamage(e);
+      return UNKNOWN;
+    }
+  }
+
+  /// @param end a child of at least this size reads the whole last block, even a partial one
+  private static RangeSet through(
+      LayerReader reader, LayerRow child, RangeSet ranges, boolean coarse, long end)
+      throws IOException {
+    try {
+      long size = reader.layer(child).size();
+      RangeSet held = reader.held(child, ranges, new RangeSet.Builder());
+      RangeSet beyond = RangeSet.of(size, Long.MAX_VALUE / 2);
+      return ranges
+          .without(coarse ? held.roundedOut(Blocks.SIZE) : held)
+          .without(coarse && size < end ? beyond.roundedOut(Blocks.SIZE) : beyond);
     } catch (IOException e) {
       if (coarse) {
         // Without the child's index, an expected change looks like damage.

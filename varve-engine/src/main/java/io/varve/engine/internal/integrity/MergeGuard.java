@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -93,8 +94,31 @@ public final class MergeGuard {
         || Files.exists(new ChecksumFiles(site).file(layer.id()));
   }
 
+  /// True if these lower layers of a merge show that it has not begun to copy.
+  public boolean isUntouched(List<LayerRow> lower) {
+    return context.read(tx ->
+        lower.stream()
+            .flatMap(each -> ChecksumRow.of(tx, each).stream())
+            .anyMatch(row -> !row.altered()));
+  }
+
+  /// The blocks in these ranges that a layer no longer shows as its checksums describe them, as
+  /// after an interrupted merge into it.
+  public RangeSet changedBlocks(LayerRow layer, RangeSet ranges) throws IOException {
+    Family family = new LayerVerifier(context).familyOf(layer.id());
+    Optional<LayerRow> described =
+        family.chain(layer.id()).stream().filter(this::hasChecksums).findFirst();
+    if (described.isEmpty()) {
+      return RangeSet.NONE;
+    }
+    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+      return new BlockScan(reader, new ChecksumFiles(site), described.get(), _ -> {})
+          .mismatches(ranges.roundedOut(Blocks.SIZE));
+    }
+  }
+
   /// Before a job changes the parts of these retired layers that nothing reads.
-  public void markAltered(List<LayerRow> layers) {
+  private void markAltered(List<LayerRow> layers) {
     context.write(
         tx -> layers.forEach(each -> ChecksumRow.change(tx, each, ChecksumRow::asAltered)));
   }

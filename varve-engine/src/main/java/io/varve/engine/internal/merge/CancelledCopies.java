@@ -8,6 +8,7 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -39,11 +40,13 @@ final class CancelledCopies {
   private final Context context;
   private final JobRun job;
   private final PoolSite site;
+  private final MergeGuard guard;
 
   CancelledCopies(Context context, JobRun job) {
     this.context = context;
     this.job = job;
     this.site = job.site();
+    this.guard = new MergeGuard(context, job);
   }
 
   /// @param run the IDs of the job's layers, top first, separated by spaces
@@ -57,15 +60,13 @@ final class CancelledCopies {
       }
       rows.add(row.get());
     }
-    if (keeper >= rows.size()) {
+    if (keeper >= rows.size() || guard.isUntouched(rows.subList(1, rows.size()))) {
       return;
     }
     LayerRow kept = rows.get(keeper);
     job.alone(() -> {
       try (FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.KEY_CHANGER)) {
         long before = Qcow2Space.allocatedBytes(file);
-        // The merge may have ended before it marked them.
-        new MergeGuard(context, job).markAltered(rows.subList(1, keeper + 1));
         free(kept, rows.subList(0, keeper));
         job.freed(before - Qcow2Space.allocatedBytes(file));
       } catch (ImageInUseException _) {
@@ -114,9 +115,10 @@ final class CancelledCopies {
     ChainOptions options =
         ChainOptions.readOnly(site.gate()).withMaxDepth(Layers.MAX_DEPTH).withRequireWhole(true);
     LayerRow base = context.read(tx -> Layers.require(tx, parent));
+    int cluster = layer.clusterSize();
+    RangeSet.Builder equal = new RangeSet.Builder();
     try (Chain beneath = Chain.open(site.file(base), LayerFormat.QCOW2, options)) {
       LayerFiles.requireLineage(beneath);
-      int cluster = layer.clusterSize();
       ByteBuffer own = ByteBuffer.allocate(cluster);
       ByteBuffer below = ByteBuffer.allocate(cluster);
       long end = Math.min(layer.size(), beneath.size());
@@ -127,7 +129,7 @@ final class CancelledCopies {
           layer.readHeld(GuestOffset.of(at), own.clear());
           beneath.read(GuestOffset.of(at), below.clear());
           if (own.clear().equals(below.clear())) {
-            new Qcow2Intake(layer).drop(GuestOffset.of(at), cluster);
+            equal.add(at, at + cluster);
           }
         }
         // A partly allocated cluster was written by the guest, so it is kept.
@@ -136,6 +138,12 @@ final class CancelledCopies {
                 ? Math.max(at + cluster, held.end() / cluster * cluster)
                 : at + cluster;
       }
+    }
+    // An earlier merge may have copied a cluster down. No checksum there describes it.
+    RangeSet copies = equal.build();
+    copies = copies.without(guard.changedBlocks(base, copies).roundedOut(cluster));
+    for (int i = 0; i < copies.count(); i++) {
+      new Qcow2Intake(layer).drop(GuestOffset.of(copies.start(i)), copies.end(i) - copies.start(i));
     }
   }
 }
