@@ -31,7 +31,7 @@ final class ForegroundJobTest {
   void queueMerge() {
     bed = new TestBed(root).withPool().withDisk("d", 4 * MIB);
     for (int i = 1; i <= 2; i++) {
-      bed.write("d", i * BLOCK, i, BLOCK);
+      bed.write("d", (long) i * BLOCK, i, BLOCK);
       bed.varve.snapshots().create(at("d"), "s" + i, SnapshotKindChoice.AUTO);
     }
     job = bed.varve.snapshots().delete(List.of(at("d@s1")), Duration.ZERO).jobs().getFirst();
