@@ -161,6 +161,24 @@ class JobSafeguardsIT {
     }
   }
 
+  /// The server samples its disks before it runs their jobs, and so can miss a whole connection.
+  @Test
+  void aJobIsRetriedAsSoonAsTheClientThatBlockedItHasLeft() {
+    DiskHost host = DiskHost.of(bed.verbs);
+    Runnable round = () -> host.runJobs(_ -> DiskHost.Use.RESTING, System.err::println);
+    round.run();
+    try (HeldDisk client = host.open(at("c"), claim())) {
+      round.run();
+      round.run();
+      round.run();
+      assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.WAITING);
+      Attachments.of(bed.verbs).release(client.attachment());
+    }
+    round.run();
+    round.run();
+    assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.DONE);
+  }
+
   @Test
   void aFlattenFlushesBeforeItDropsTheBase() throws Throwable {
     String alone =

@@ -147,7 +147,8 @@ public final class DiskHostImpl implements DiskHost {
     AttachmentStore.Claimed claimed = store.claim(found, claim);
     try {
       Sources.Opened opened = sources(found).openToGrow(found);
-      return new HeldDiskImpl(context, found, opened, claimed, () -> {});
+      return new HeldDiskImpl(
+          context, found, opened, claimed, () -> jobs.clientLeft(found.disk().family()));
     } catch (IOException | RuntimeException e) {
       if (claimed.created()) {
         store.release(claimed.attachment());
@@ -159,7 +160,7 @@ public final class DiskHostImpl implements DiskHost {
   private HeldDiskImpl openSnapshot(Resolver.Found found, DiskAddress source) throws IOException {
     Sources.Opened opened = sources(found).open(found, source, false, UnaryOperator.identity());
     return new HeldDiskImpl(
-        context, found, opened, null, () -> jobs.readerLeft(found.disk().family()));
+        context, found, opened, null, () -> jobs.clientLeft(found.disk().family()));
   }
 
   /// ceph-fuse may discard buffered writes, and the redo log would then map clusters without data.

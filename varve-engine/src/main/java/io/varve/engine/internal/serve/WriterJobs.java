@@ -57,8 +57,8 @@ final class WriterJobs {
   /// By family. Guarded by this.
   private final Map<UUID, Seen> seen = new HashMap<>();
 
-  /// Families of which the server has closed a snapshot since the last call.
-  private final Set<UUID> leftByReaders = ConcurrentHashMap.newKeySet();
+  /// Families of which the server has closed a disk or snapshot since the last call.
+  private final Set<UUID> closed = ConcurrentHashMap.newKeySet();
 
   private volatile @Nullable UUID atWork;
 
@@ -73,14 +73,15 @@ final class WriterJobs {
     return family.equals(atWork);
   }
 
-  /// Schedules a retry of jobs that may have waited for this reader. Thread-safe and non-blocking.
-  void readerLeft(UUID family) {
-    leftByReaders.add(family);
+  /// Schedules a retry of jobs that may have waited for a client. Comparing states would miss one
+  /// that connects and leaves between two calls. Thread-safe and non-blocking.
+  void clientLeft(UUID family) {
+    closed.add(family);
   }
 
   synchronized void run(Function<Known, Use> uses, Consumer<String> log) {
-    for (UUID family : List.copyOf(leftByReaders)) {
-      leftByReaders.remove(family);
+    for (UUID family : List.copyOf(closed)) {
+      closed.remove(family);
       seen.remove(family);
     }
     staying.queue(layer -> isFree(layer, uses));
