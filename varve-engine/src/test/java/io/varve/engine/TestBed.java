@@ -85,7 +85,11 @@ public final class TestBed implements AutoCloseable {
 
   /// Another engine, whose warnings go to a list.
   Varve warningTo(List<String> warnings) {
-    return Varve.open(config.withProgress(collecting(warnings)));
+    return reportingTo(collecting(warnings));
+  }
+
+  Varve reportingTo(ProgressListener listener) {
+    return Varve.open(config.withProgress(listener));
   }
 
   static ProgressListener collecting(List<String> warnings) {

@@ -17,6 +17,7 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -34,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 /// If the layer holds only a part of a block, the rest is compared with the parent's checksum
 /// first. Otherwise damage in the parent would get a valid checksum in the child.
 final class ChecksumBuilder {
+  private static final String CHANGING = "a job or an incomplete operation was changing its disk";
+
   private final Context context;
   private final PoolSite site;
 
@@ -95,6 +98,18 @@ final class ChecksumBuilder {
     try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
       LayerFiles.requireLayer(reader.layer(layer), id);
       computed = compute(reader, files, family, layer, RangeSet.NONE, true, known, pace);
+    } catch (NoSuchFileException | ChecksumFiles.Invalid e) {
+      // Wait for a merge that has removed the file but not yet its row.
+      try (PoolLocks.Held _ = context.locks().shared(site, layer.family())) {
+        Family now = verifier.familyOf(id);
+        if (now.layer(id) == null) {
+          return null;
+        }
+        if (family.chain(id).stream().anyMatch(row -> now.layer(row.id()) == null)) {
+          return CHANGING;
+        }
+      }
+      throw e;
     }
     if (parent != null && isInherited(family, layer, parent, computed.doubtful)) {
       if (job == null) {
@@ -164,7 +179,7 @@ final class ChecksumBuilder {
           || !now.family().equals(layer.family())
           || !context.read(
               tx -> tx.intents(now.pool(), now.family()).isEmpty() && valid.test(tx))) {
-        return "a job or an incomplete operation was changing its disk";
+        return CHANGING;
       }
       if (checksums != null) {
         new ChecksumFiles(site).write(held.fence(), checksums);
