@@ -23,8 +23,8 @@ class ErrnoTest {
 
   @Test
   void keepsTheNumberOfAnErrorWithoutAName() {
-    SystemCallException e = new SystemCallException("pread", 77);
-    assertThat(e.number()).isEqualTo(77);
-    assertThat(e).hasMessage("pread: error (errno 77)");
+    SystemCallException e = new SystemCallException("pread", 76);
+    assertThat(e.number()).isEqualTo(76);
+    assertThat(e).hasMessage("pread: error (errno 76)");
   }
 }
