@@ -59,11 +59,12 @@ final class VmdkHeader {
     return bytes.getInt(0);
   }
 
-  /// False if a VMDK with these first bytes stores its data in other files.
+  /// False if a VMDK with these first bytes stores its data in other files. A truncated header
+  /// names none.
   static boolean holdsData(ByteBuffer start) {
     int magic = start.order(ByteOrder.BIG_ENDIAN).getInt(0);
     return magic == MAGIC_3
-        || magic == MAGIC_4 && start.order(ByteOrder.LITTLE_ENDIAN).getLong(12) != 0;
+        || magic == MAGIC_4 && (start.limit() < 12 + Long.BYTES || start.getLong(12) != 0);
   }
 
   /// The descriptor's sector if the file contains only a descriptor, otherwise 0.
