@@ -83,6 +83,7 @@ final class BochsLayer extends ForeignLayer {
     require(
         Long.bitCount(extent) == 1, storage, "Extent size " + extent + " is not a power of two");
     require(extent <= LARGEST_EXTENT, storage, "Extent size " + extent + " is too large");
+    require(unsigned(header, 76) <= LARGEST_EXTENT, storage, "Bitmap size is too large");
     long size = size(header);
     require(
         size >= 0 && Math.ceilDiv(size, extent) <= entries,

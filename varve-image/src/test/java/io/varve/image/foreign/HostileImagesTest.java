@@ -58,6 +58,17 @@ class HostileImagesTest {
         .isInstanceOf(CorruptImageException.class);
   }
 
+  @Test
+  void refusesABochsBitmapThatWouldOverflowTheOffsets() throws IOException {
+    ByteBuffer image = littleEndian(1024).put(0, "Bochs Virtual HD Image".getBytes(UTF_8));
+    image.put(32, "Redolog".getBytes(UTF_8)).put(48, "Growing".getBytes(UTF_8));
+    image.putInt(64, 0x20000).putInt(68, 512).putInt(72, 1).putInt(76, -1).putInt(80, 4096);
+    file.write(0, image.putLong(88, 4096).putInt(512, Integer.MIN_VALUE));
+
+    assertThatThrownBy(() -> open(LayerFormat.BOCHS).lookup(GuestOffset.of(0), 512))
+        .isInstanceOf(CorruptImageException.class);
+  }
+
   /// A sparse extent with grains of 1 GiB, whose first grain table is in sector 2.
   private void sparseVmdk(long sectors) throws IOException {
     ByteBuffer header = littleEndian(1024).put(0, "KDMV".getBytes(UTF_8)).putInt(4, 1);
