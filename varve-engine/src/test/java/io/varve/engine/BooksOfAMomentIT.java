@@ -54,12 +54,12 @@ final class BooksOfAMomentIT {
 
   private final AtomicInteger runs = new AtomicInteger();
 
-  /// Else only chains are tried with all that may have become of them.
+  /// Otherwise only some scenarios are combined with every later change.
   private static final boolean ALL = !System.getProperty("varve.iterations", "").isBlank();
 
-  /// @param chain whether it makes a disk of several layers
+  /// @param always whether it is combined with every later change in the default suite too
   private record Scenario(
-      String name, Consumer<Varve> before, Consumer<Varve> verb, boolean chain) {
+      String name, Consumer<Varve> before, Consumer<Varve> verb, boolean always) {
     private Scenario(String name, Consumer<Varve> before, Consumer<Varve> verb) {
       this(name, before, verb, false);
     }
@@ -189,7 +189,8 @@ final class BooksOfAMomentIT {
               deleteAndMerge(v, "d@new");
             }),
         new Scenario("revert", nothing, v -> v.snapshots().revert(at("d@s1"), null)),
-        new Scenario("revert and keep", nothing, v -> v.snapshots().revert(at("d@s1"), "kept")),
+        new Scenario(
+            "revert and keep", nothing, v -> v.snapshots().revert(at("d@s1"), "kept"), true),
         new Scenario("delete and merge", nothing, v -> deleteAndMerge(v, "d@s1")),
         new Scenario("clone", nothing, v -> v.clones().fast(at("d@s1"), "new")),
         new Scenario("full clone", nothing, v -> v.clones().full(at("d@s1"), "new", null)),
@@ -270,7 +271,7 @@ final class BooksOfAMomentIT {
         scenarios()
             .flatMap(each ->
                 Stream.of(Since.values())
-                    .filter(since -> ALL || each.chain || since.compareTo(Since.REVERT) < 0)
+                    .filter(since -> ALL || each.always || since.compareTo(Since.REVERT) < 0)
                     .map(since ->
                         DynamicTest.dynamicTest(
                             each.name + ", since then " + since, () -> everyMoment(each, since)))));

@@ -344,10 +344,16 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         && OldLayer.mayBeWritten(site.file(PoolSite.fileName(old)), args.textOrNull("stamp"));
   }
 
+  /// True if the old layer is a snapshot and the overlay is gone. Only later operations leave this
+  /// state, because a rollback reactivates the old layer before it deletes the overlay.
+  private static boolean isSuperseded(Steps steps, Reverted it) throws IOException {
+    return it.old != null && !steps.exists(it.next) && LayerUse.isFrozen(steps.site(), it.old);
+  }
+
   @Override
   protected void list(Steps steps, Reverted it) {
     steps
-        .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
+        .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next) || isSuperseded(steps, it))
         .onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
         .onRollback(null, () -> rollBackVmFiles(steps))
         .onRollback(
