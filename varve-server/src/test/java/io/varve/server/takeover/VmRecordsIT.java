@@ -37,7 +37,10 @@ import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.StopVm;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
+import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.Varve;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
@@ -64,6 +67,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -292,8 +296,15 @@ class VmRecordsIT {
 
     assertThat(bed.libvirt(3).virsh("dumpxml", "idle").ok().out())
         .contains(bed.host(3).varve().disks().path(DiskAddress.parse("p/idle")).toString());
+    // A returning server may point its copy at the new layer before it gives the copy up.
+    Path home = bed.host(2).home;
+    try (Varve returning = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
+      Owners.of(returning).monitor().accept(Assertions::fail);
+    }
+    assertThat(bed.query(2, "domblklist", "idle")).isEqualTo(bed.query(3, "domblklist", "idle"));
     bed.host(2).start();
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
+    assertThat(home.resolve("moved")).as("after moves without a change").doesNotExist();
   }
 
   @Test
@@ -320,7 +331,6 @@ class VmRecordsIT {
     assertThat(after).isNotEqualTo(before);
     assertThat(bed.query(3, "dumpxml", "idle")).contains(after.toString());
     assertThat(Owners.of(bed.host(1).varve()).of(disk).host().name()).isEqualTo("h3");
-    assertThat(bed.host(2).home.resolve("moved")).as("after moves without a change").doesNotExist();
     bed.host(2).start();
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
     try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
