@@ -51,11 +51,26 @@ record Outcome(int exit, String out, String err) {
     return new Outcome(exit, text, err);
   }
 
+  /// Merges the JSON extents that differ only in their host offsets, and drops the rows of the
+  /// human-readable map, which contain little else. `check` reveals offsets too.
+  private Outcome withoutOffsets() {
+    String text =
+        out.replaceAll("(?m)^(0|0x\\p{XDigit}+) +0x\\p{XDigit}+ +(0|0x\\p{XDigit}+) .*\n", "")
+            .replaceAll(
+                "\\[?\\{ \"start\": (\\d+), \"length\": \\d+, (.*?)(?:, \"offset\": \\d+)?}[],]",
+                "from $1: $2")
+            .replaceAll("(from \\d+: (.*)\n)(?:from \\d+: \\2\n)++", "$1")
+            .replaceAll(",\\s*\"fragmented-clusters\": \\d+|[0-9.]+% fragmented", "");
+    return new Outcome(exit, text, err.replaceAll("Leaked cluster \\d+", "Leaked cluster X"));
+  }
+
   /// True if a script's reader could not tell the two apart, as far as `compared` goes.
   boolean same(Outcome other, Script.Compared compared) {
     return switch (compared) {
       case ALL, ONE_STREAM -> equals(other);
       case CONTENT -> withoutLengths().equals(other.withoutLengths());
+      case DATA ->
+          withoutLengths().withoutOffsets().equals(other.withoutLengths().withoutOffsets());
       case OUTPUT ->
           exit == other.exit && out.equals(other.out) && err.isEmpty() == other.err.isEmpty();
       case EXIT -> exit == other.exit;

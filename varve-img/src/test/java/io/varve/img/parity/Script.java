@@ -12,6 +12,7 @@ import java.util.List;
 ///
 /// - `?`: only the exit code is compared (where Debian's wording is newer than the classic one);
 /// - `=`: all is compared but the lengths of files, which depend on where freed clusters lie;
+/// - `%`: as `=`, and without the host offsets that `qemu-img map` prints;
 /// - `~`: exit code and standard output are compared, standard error only for being empty or not;
 /// - `&`: both streams go to one place, as for `2>&1`, and the order in which it is written counts.
 ///
@@ -25,6 +26,7 @@ record Script(List<Step> steps) {
     ALL,
     ONE_STREAM,
     CONTENT,
+    DATA,
     OUTPUT,
     EXIT
   }
@@ -44,11 +46,22 @@ record Script(List<Step> steps) {
     }
   }
 
-  /// The steps as they were written.
+  /// The same steps, with the lengths of files and host offsets left out of the comparison.
+  Script ignoringPlacement() {
+    return new Script(
+        steps.stream()
+            .map(step ->
+                step.compared == Compared.ALL
+                    ? new Step(Compared.DATA, step.line, step.words, step.input)
+                    : step)
+            .toList());
+  }
+
+  /// The steps as they were written. Of the marks, only `%` is kept.
   String text() {
     StringBuilder text = new StringBuilder();
     for (Step step : steps) {
-      text.append(step.line()).append('\n');
+      text.append(step.compared == Compared.DATA ? "% " : "").append(step.line()).append('\n');
     }
     return text.toString();
   }
@@ -72,6 +85,7 @@ record Script(List<Step> steps) {
         switch (line.charAt(0)) {
           case '?' -> Compared.EXIT;
           case '=' -> Compared.CONTENT;
+          case '%' -> Compared.DATA;
           case '~' -> Compared.OUTPUT;
           case '&' -> Compared.ONE_STREAM;
           default -> Compared.ALL;
