@@ -60,7 +60,9 @@ record Outcome(int exit, String out, String err) {
                 "\\[?\\{ \"start\": (\\d+), \"length\": \\d+, (.*?)(?:, \"offset\": \\d+)?}[],]",
                 "from $1: $2")
             .replaceAll("(from \\d+: (.*)\n)(?:from \\d+: \\2\n)++", "$1")
-            .replaceAll(",\\s*\"fragmented-clusters\": \\d+|[0-9.]+% fragmented", "");
+            .replaceAll(",\\s*\"fragmented-clusters\": \\d+|[0-9.]+% fragmented", "")
+            // It counts a range of the file that QEMU has preallocated once a read has cached it.
+            .replaceAll("(required size|\"required\"): \\d+", "$1: X");
     return new Outcome(exit, text, err.replaceAll("Leaked cluster \\d+", "Leaked cluster X"));
   }
 
