@@ -14,6 +14,7 @@ import io.varve.image.WrongFormatException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -58,6 +59,7 @@ public final class Problems {
               "raise the heap limit: export VARVE_JAVA_OPTS=-Xmx2g",
               FAILED);
       case UncheckedIOException e when e.getCause() != null -> of(e.getCause());
+      case DirectoryIteratorException e when e.getCause() != null -> of(e.getCause());
       default ->
           problem(
               "internal",

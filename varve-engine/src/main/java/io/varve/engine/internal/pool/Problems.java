@@ -26,6 +26,7 @@ import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.FileSystemException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
@@ -60,6 +61,7 @@ public final class Problems {
     return switch (e) {
       case VarveException known -> known;
       case UncheckedIOException io when io.getCause() != null -> of(io.getCause());
+      case DirectoryIteratorException io when io.getCause() != null -> of(io.getCause());
       case CancellationException _ ->
           new CancelledException(ProblemCode.CANCELLED, "cancelled on request", "", e);
       case CatalogConflictException _ ->
@@ -179,7 +181,8 @@ public final class Problems {
       return "Let this program open more files: 'ulimit -n 4096', or LimitNOFILE= in its systemd"
           + " unit.";
     }
-    if (message.contains("(ESHUTDOWN)")) {
+    // The JDK gives only the C library's text for it.
+    if (message.contains("(ESHUTDOWN)") || message.contains("transport endpoint shutdown")) {
       return REMOUNT;
     }
     if (message.contains("(EFBIG)")) {

@@ -4,6 +4,7 @@ package io.varve.engine.internal.pool;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.FileSystemException;
 import org.junit.jupiter.api.Test;
 
@@ -21,6 +22,15 @@ class ProblemsTest {
     assertThat(cureOfOther("write 4096 bytes at 0: larger than the file system allows (EFBIG)"))
         .contains("ext4");
     assertThat(cureOfOther("read 4096 bytes at 0: input/output error (EIO)")).contains("dmesg");
+  }
+
+  @Test
+  void anEvictionWhileAFolderIsListedIsAnErrorOfTheStorage() {
+    var cause =
+        new FileSystemException("work", null, "Cannot send after transport endpoint shutdown");
+
+    assertThat(Problems.of(new DirectoryIteratorException(cause)).cure())
+        .isEqualTo(Problems.REMOUNT);
   }
 
   private static String cureOfOther(String reason) {
