@@ -114,6 +114,8 @@ public final class GuidePage {
         .replaceAll("\\d{4}-\\d\\d-\\d\\d([ T-]\\d\\d:?\\d\\d(:?\\d\\d)?Z?)?(-\\d+)?", "TIME")
         .replaceAll("just now|\\bnow\\b|(in )?[\\d.]+ ?(µs|ms|s|min|h)\\b( ago)?", "TIME")
         .replace("TIME TIME", "TIME")
+        // A served guest is delayed only if it sends a request during the snapshot.
+        .replace("; guest paused for TIME", "")
         .replaceAll("-?[\\d.]+\\s+([KMGT]iB|B)\\b|[\\d.]+ ?%", "SIZE")
         .replaceAll("(process|pid)\\s+\\d+", "PROCESS")
         .replaceAll("QEMU\\s+\\d[\\d.]*", "QEMU")
