@@ -19,6 +19,15 @@ import java.util.concurrent.TimeUnit;
 /// @param out standard output
 /// @param err standard error
 public record ToolRun(List<String> command, int exit, String out, String err) {
+  /// The program did not end in time, and was killed.
+  public static final class TimedOut extends AssertionError {
+    private static final long serialVersionUID = 1;
+
+    TimedOut(String message) {
+      super(message);
+    }
+  }
+
   private static final long SECONDS = 120;
 
   /// Runs a program to its end; a program that hangs is killed and fails the test.
@@ -52,7 +61,7 @@ public record ToolRun(List<String> command, int exit, String out, String err) {
     try {
       if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        throw new AssertionError(String.join(" ", command) + " ran for over " + seconds + " s");
+        throw new TimedOut(String.join(" ", command) + " ran for over " + seconds + " s");
       }
     } catch (InterruptedException e) {
       process.destroyForcibly();

@@ -72,6 +72,19 @@ final class ParityRun {
     return differences;
   }
 
+  /// The fault that the real tools showed with no image of ours involved; null if there was none.
+  @Nullable String faultOfTheRealTools() throws IOException {
+    try {
+      return real(base.resolve("real")).stream()
+          .map(Outcome::err)
+          .filter(err -> err.contains("Preventing invalid write on metadata"))
+          .findFirst()
+          .orElse(null);
+    } catch (ToolRun.TimedOut e) {
+      return e.getMessage();
+    }
+  }
+
   private List<Outcome> real(Path folder) throws IOException {
     List<Outcome> known = realOutcomes;
     if (known == null) {

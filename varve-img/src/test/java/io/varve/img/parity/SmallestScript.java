@@ -29,9 +29,12 @@ final class SmallestScript {
 
   /// Fails where any mixture differs from the real tools, with the smallest script that shows it.
   /// Breaks off where the real tools differ from themselves there: they copy in parallel, and then
-  /// the order of clusters is left to chance.
+  /// the order of clusters is left to chance. Also aborts if they hang on their own image, or
+  /// corrupt it, because there is no reference then.
   static void requireAlike(Script script, Path folder) throws IOException {
     ParityRun run = new ParityRun(script, folder);
+    String fault = run.faultOfTheRealTools();
+    Assumptions.assumeTrue(fault == null, "QEMU failed by itself: " + fault);
     for (ParityRun.Mixture mixture : ParityRun.Mixture.values()) {
       if (!run.differences(mixture).isEmpty()) {
         String smallest = of(script, mixture, folder);
