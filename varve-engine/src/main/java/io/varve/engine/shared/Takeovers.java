@@ -115,6 +115,10 @@ public interface Takeovers {
   /// Null if the VM has no definition here. It uses no pool.
   @Nullable LocalCopy localCopy(String vm);
 
+  /// True if the VM's definition here equals `other`, except that a writable device may name
+  /// another layer of the same disk. It reads the pools.
+  boolean differsOnlyInLayers(String vm, PortableVm other);
+
   /// @throws io.varve.engine.BusyException if a process writes to a disk of the VM that no host
   ///   owns
   void requireUnused(PortableVm vm);

@@ -101,12 +101,9 @@ public record VmRecord(
     return digest(vm.definition(), firmware == null ? null : firmware.digest());
   }
 
-  /// Ignores the names of layers, because a host also points a copy that it no longer needs at each
-  /// new layer.
-  ///
   /// @param firmware the digest of a [FirmwareCopy]
   public static String digest(String definition, @Nullable String firmware) {
-    return Sha256.hex(firmware + "\n" + definition.replaceAll("/[0-9a-f-]{36}\\.qcow2", "/"));
+    return Sha256.hex(firmware + "\n" + definition);
   }
 
   /// True until its host has defined it.

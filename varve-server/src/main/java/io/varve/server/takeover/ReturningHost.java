@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.takeover;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.threads.Together;
@@ -15,9 +17,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
-/// Stops and removes this host's VMs that another host has taken over. It uses no pool, because an
+/// Stops and removes this host's VMs that another host has taken over. It needs no pool, because an
 /// evicted host cannot read one until it is mounted again.
 final class ReturningHost {
   private final Takeovers engine;
@@ -67,7 +68,7 @@ final class ReturningHost {
       return;
     }
     if (moved || !engine.definedVms().contains(name)) {
-      keepChanges(name, stored.value().digest());
+      keepChanges(name, stored.value());
       engine.abandon(name);
       log.info("removed VM %s from this host, because another host has it now".formatted(name));
     }
@@ -75,10 +76,10 @@ final class ReturningHost {
   }
 
   /// The VM may have been changed here while this server was down.
-  private void keepChanges(String name, @Nullable String moved) throws IOException {
-    Takeovers.LocalCopy copy = moved == null ? null : engine.localCopy(name);
+  private void keepChanges(String name, VmReport mark) throws IOException {
+    Takeovers.LocalCopy copy = mark.digest() == null ? null : engine.localCopy(name);
     String digest = copy == null ? "" : VmRecord.digest(copy.definition(), copy.firmware());
-    if (copy == null || digest.equals(moved)) {
+    if (copy == null || digest.equals(mark.digest()) || hasOnlyNewLayers(name, copy, mark)) {
       return;
     }
     Path folder = home.resolve("moved").resolve(name + "-" + digest.substring(0, 8));
@@ -93,5 +94,18 @@ final class ReturningHost {
             + folder;
     log.warning("VM %s: %s".formatted(name, message));
     events.changesLeftBehind(name, message);
+  }
+
+  /// This host also points a copy that it no longer needs at each new layer, which is no change.
+  private boolean hasOnlyNewLayers(String name, Takeovers.LocalCopy copy, VmReport mark) {
+    PortableVm moved = mark.vm();
+    try {
+      return moved != null
+          && VmRecord.digest(moved.definition(), copy.firmware()).equals(mark.digest())
+          && engine.differsOnlyInLayers(name, moved);
+    } catch (VarveException e) {
+      log.warning("cannot identify the disks of VM %s: %s".formatted(name, e.reason()));
+      return false;
+    }
   }
 }

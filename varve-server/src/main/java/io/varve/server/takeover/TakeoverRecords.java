@@ -78,7 +78,8 @@ final class TakeoverRecords {
 
   /// Tells a host to give a VM up, unless it is [VmState#AT_HOME].
   ///
-  /// @param vm and `wasRunning` serve members of an earlier release
+  /// @param vm what its new host has got if it has moved; otherwise a copy for an earlier release
+  /// @param wasRunning serves members of an earlier release
   /// @param id limits it to the VM that has this ID; null for any VM of that name
   /// @param digest the [VmRecord#digest] that its new host has got
   record VmReport(
@@ -98,7 +99,8 @@ final class TakeoverRecords {
     }
 
     static VmReport of(VmRecord vm, VmState state) {
-      return new VmReport(vm.name(), null, state, false, vm.id(), vm.digest());
+      PortableVm moved = state == VmState.MOVED ? vm.vm() : null;
+      return new VmReport(vm.name(), moved, state, false, vm.id(), vm.digest());
     }
   }
 

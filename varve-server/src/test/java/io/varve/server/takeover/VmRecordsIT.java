@@ -365,6 +365,33 @@ class VmRecordsIT {
   }
 
   @Test
+  @Order(9)
+  @Extended
+  void aDiskThatWasSwappedWhileTheServerWasDownIsAChangeToKeep(@TempDir Path folder)
+      throws IOException {
+    bed.add(2, "swap");
+    bed.await("swap", "is recorded", _ -> true);
+    String own = bed.host(3).varve().disks().path(DiskAddress.parse("p/swap")).toString();
+    String other = bed.createDisk(3, "other").toString();
+    bed.stop(2);
+    String edited = bed.query(2, "dumpxml", "swap").replace(own, other);
+    bed.libvirt(2)
+        .virsh("define", Files.writeString(folder.resolve("xml"), edited).toString())
+        .ok();
+
+    bed.host(1).call(MigrationOperations.MIGRATE, new MigrateVm("swap", "h1"));
+    bed.host(2).start();
+
+    ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("swap"));
+    try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
+      assertThat(kept.map(each -> contents(each.resolve("definition.xml"))))
+          .anyMatch(xml -> xml.contains(other));
+    }
+    bed.host(1).call(VmOperations.REMOVE, new VmRequest("swap"));
+    ClusterBed.await("the record is deleted", () -> bed.record("swap").isEmpty());
+  }
+
+  @Test
   @Order(20)
   @Extended
   void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {

@@ -53,6 +53,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Moves the definitions of VMs between hosts; see [io.varve.engine.shared.Takeovers].
@@ -402,6 +403,23 @@ final class PortableVms {
       List<VmFile> files = guest.vm().files();
       return Optional.of(
           new Takeovers.LocalCopy(stored.definition(), files, FirmwareCopies.digest(files)));
+    }
+  }
+
+  boolean differsOnlyInLayers(String name, PortableVm other) throws IOException {
+    try (Runner guest = guest(name)) {
+      StoredVm stored = guest == null ? null : guest.vm().stored();
+      if (guest == null || stored == null) {
+        return false;
+      }
+      String pattern = Pattern.quote(stored.definition());
+      for (VmDisk disk : guest.vm().disks()) {
+        LayerRow layer = new OwnFiles(context).layer(disk.file());
+        if (layer != null && layer.disk().equals(other.files().get(disk.device()))) {
+          pattern = pattern.replace("/" + disk.file().getFileName(), "/\\E[^/'\"]+\\Q");
+        }
+      }
+      return other.definition().matches(pattern);
     }
   }
 

@@ -271,6 +271,11 @@ public final class TakeoversImpl implements Takeovers {
   }
 
   @Override
+  public boolean differsOnlyInLayers(String vm, PortableVm other) {
+    return Problems.guard(() -> vms.differsOnlyInLayers(vm, other));
+  }
+
+  @Override
   public @Nullable LocalCopy localCopy(String vm) {
     return Problems.guard(() -> vms.localCopy(vm)).orElse(null);
   }
