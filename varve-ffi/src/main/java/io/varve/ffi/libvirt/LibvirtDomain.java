@@ -46,8 +46,11 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_SNAPSHOT_CREATE_LIVE`: the guest runs while its memory is written.
   public static final int SNAPSHOT_LIVE = 256;
 
-  /// `VIR_DOMAIN_JOB_OPERATION_SNAPSHOT` and `…_SNAPSHOT_REVERT`
-  private static final Set<Integer> OPERATIONS = Set.of(6, 7);
+  /// A job whose operation libvirt does not report.
+  private static final int UNNAMED_JOB = -1;
+
+  /// `VIR_DOMAIN_JOB_OPERATION_SNAPSHOT` and `…_SNAPSHOT_REVERT`; an unnamed job may be either.
+  private static final Set<Integer> OPERATIONS = Set.of(6, 7, UNNAMED_JOB);
 
   /// `VIR_DOMAIN_UNDEFINE_MANAGED_SAVE`, `…_SNAPSHOTS_METADATA` and `…_CHECKPOINTS_METADATA`:
   /// without these flags, libvirt refuses to undefine a domain that has any of them.
@@ -441,6 +444,19 @@ public final class LibvirtDomain implements AutoCloseable {
 
   /// The `virDomainJobOperation` in progress, or 0.
   int jobOperation() throws LibvirtException {
+    try {
+      return reportedOperation();
+    } catch (LibvirtException e) {
+      if (e.code() != LibvirtException.INTERNAL_ERROR) {
+        throw e;
+      }
+      // libvirt fails that query for a job without statistics, such as a revert in libvirt 11. The
+      // older query succeeds then, and repeats any other error.
+      return migration().hasJobInfo() ? UNNAMED_JOB : 0;
+    }
+  }
+
+  private int reportedOperation() throws LibvirtException {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment number = arena.allocate(JAVA_INT);

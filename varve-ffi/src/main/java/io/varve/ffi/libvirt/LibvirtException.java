@@ -8,6 +8,9 @@ import java.io.IOException;
 public final class LibvirtException extends IOException {
   private static final long serialVersionUID = 1L;
 
+  /// `VIR_ERR_INTERNAL_ERROR`
+  static final int INTERNAL_ERROR = 1;
+
   /// `VIR_ERR_XML_ERROR`: a definition that is none.
   public static final int XML_ERROR = 27;
 

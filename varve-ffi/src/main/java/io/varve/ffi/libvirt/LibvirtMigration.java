@@ -81,13 +81,25 @@ public final class LibvirtMigration {
 
   /// `virDomainGetJobInfo`
   public Bytes bytes() throws LibvirtException {
-    MemorySegment pointer = domain.pointer();
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment info = arena.allocate(JAVA_LONG, JOB_INFO_LONGS);
-      library.number(() -> (int) library.jobInfo().invokeExact(pointer, info));
+      MemorySegment info = jobInfo(arena);
       return new Bytes(
           info.getAtIndex(JAVA_LONG, DATA_PROCESSED), info.getAtIndex(JAVA_LONG, DATA_REMAINING));
     }
+  }
+
+  /// `virDomainGetJobInfo`: true unless its type is `VIR_DOMAIN_JOB_NONE`.
+  boolean hasJobInfo() throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      return jobInfo(arena).get(JAVA_INT, 0) != 0;
+    }
+  }
+
+  private MemorySegment jobInfo(Arena arena) throws LibvirtException {
+    MemorySegment pointer = domain.pointer();
+    MemorySegment info = arena.allocate(JAVA_LONG, JOB_INFO_LONGS);
+    library.number(() -> (int) library.jobInfo().invokeExact(pointer, info));
+    return info;
   }
 
   /// `virDomainAbortJob`

@@ -10,6 +10,8 @@ import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
+import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.image.storage.ImageUse;
 import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
@@ -162,6 +164,27 @@ class DomainSnapshotsIT {
       assertThat(order.get().memory()).isTrue();
       vm.inside().forget();
       daemon.console("shop").awaitProgress();
+    }
+  }
+
+  /// libvirt fails the query for a job that has no statistics.
+  @Test
+  @Extended
+  void theJobOfADomainCanBeQueriedThroughoutARevert() throws Exception {
+    try (RunningVm vm = connect();
+        LibvirtConnection watch = LibvirtConnection.open(daemon.uri());
+        LibvirtDomain domain = watch.domain("shop")) {
+      List<VmDisk> disks = vm.disks();
+      vm.inside().takeWithMemory(disks, "watched");
+      for (int i = 0; i < 5; i++) {
+        FutureTask<SwitchOutcome> load = new FutureTask<>(() -> vm.inside().load(disks, "watched"));
+        Thread.ofPlatform().start(load);
+        while (!load.isDone()) {
+          assertThat(domain.migration().isOutgoing()).isFalse();
+        }
+        assertThat(load.get().memory()).isTrue();
+        vm.inside().forget();
+      }
     }
   }
 
