@@ -23,6 +23,11 @@ s3_server() {
   MAY_SKIP=yes campaign ops 1 "-Dvarve.s3=$1" S3BackupIT
 }
 
+# A random sequence skips itself if QEMU's own result is no reference: it varies, hangs or is corrupt.
+image_parity() {
+  MAY_SKIP=yes campaign img 100 ParityTest RandomParityTest DamagedImageTest
+}
+
 upgrade_from() {
   local previous=$RELEASE_DIR/$1
   [ -d "$previous" ] || git clone -q --no-checkout . "$previous"
@@ -56,7 +61,7 @@ entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_ho
 entry debian-13 'the same on Debian 13' stock_host trixie
 entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
 
-entry image-parity "random and damaged images, compared with QEMU's tools" campaign img 100 ParityTest RandomParityTest DamagedImageTest
+entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
 entry recovery 'every variant of recovery from a crash or from outdated metadata' campaign engine 1 BooksOfAMomentIT VmAfterKillIT
 entry live-snapshots '200 snapshots under writing guests, with kills of Varve, QEMU and libvirtd' campaign tests 1 LiveVmIT LibvirtPoolIT LiveKillIT
 entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
