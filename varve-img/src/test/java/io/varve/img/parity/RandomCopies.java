@@ -145,7 +145,7 @@ final class RandomCopies {
     int buffer = oneIn(3) ? 1 + random.nextInt(100_000) : 512 << random.nextInt(8);
     int step = oneIn(2) ? buffer : buffer + random.nextInt(200_000);
     long offset = oneIn(2) ? 0 : random.nextLong(image.size() / 2 + 1);
-    long room = (image.size() - offset - buffer) / step;
+    long room = Math.floorDiv(image.size() - offset - buffer, step);
     String line = "qemu-img bench -d 1 -c " + Math.clamp(room, 1, 1 + random.nextInt(40));
     line += " -s " + buffer + " -S " + step + " -o " + offset;
     if (!oneIn(3)) {
