@@ -166,6 +166,17 @@ class TakeoversTest {
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
   }
 
+  /// As when the host has failed during a merge, which can be recovered only after the takeover.
+  @Test
+  void aLayerThatIsListedButDeletedDoesNotBlockTheTakeover() throws IOException {
+    Path lower = first.disks().path(DISK);
+    first.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
+    DiskHost.of(first).open(DISK, CLIENT).close();
+    Files.delete(lower);
+
+    assertThat(Takeovers.of(second).seize(Owners.of(second).of(DISK), () -> {})).isTrue();
+  }
+
   @Test
   void aFailedRepairIsReportedAndTheDiskIsStillTaken() throws IOException {
     DiskOwner owner = loseFirstHost();

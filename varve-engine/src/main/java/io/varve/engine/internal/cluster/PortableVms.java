@@ -39,11 +39,12 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
+import io.varve.ffi.Errno;
 import io.varve.ffi.Fd;
 import io.varve.ffi.PageCache;
+import io.varve.ffi.SystemCallException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -349,8 +350,11 @@ final class PortableVms {
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
       try (Fd fd = Fd.open(disk.site().file(layer), 0)) {
         PageCache.revalidate(fd, fd.stat());
-      } catch (NoSuchFileException _) {
-        // A merge has just deleted it. Opening the chain reports any other cause.
+      } catch (SystemCallException e) {
+        // A merge deletes a file before its row. Opening the chain reports any other missing file.
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
       }
     }
   }
