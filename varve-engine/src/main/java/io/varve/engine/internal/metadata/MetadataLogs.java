@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -80,6 +81,19 @@ public final class MetadataLogs implements Rows {
   public @Nullable VarveException unavailable(PoolSite site) {
     return inTransaction(tx -> Optional.ofNullable(((RoutingTx) tx).unavailable(site.row().id())))
         .orElse(null);
+  }
+
+  @Override
+  public <T> Optional<T> find(UUID pool, Work<Optional<T>> query) {
+    return inTransaction(tx -> {
+      Optional<T> row = query.run(tx);
+      boolean missed = row.isEmpty() && tx.pool(pool).filter(PoolRouter::isVirtual).isPresent();
+      VarveException outdated = missed ? ((RoutingTx) tx).unavailable(pool) : null;
+      if (outdated != null && ClusterRow.of(tx, pool).isPresent()) {
+        throw outdated;
+      }
+      return row;
+    });
   }
 
   @Override

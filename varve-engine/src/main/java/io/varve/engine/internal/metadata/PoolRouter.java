@@ -34,7 +34,7 @@ final class PoolRouter {
     this.pools = new ArrayList<>(pools);
   }
 
-  private static boolean isVirtual(PoolRow pool) {
+  static boolean isVirtual(PoolRow pool) {
     return pool.kind() == PoolKind.VIRTUAL;
   }
 

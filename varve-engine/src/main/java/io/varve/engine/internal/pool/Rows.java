@@ -5,6 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,12 @@ public interface Rows extends Catalog {
 
   /// Returns why the pool's rows are only the last known ones, or null if they are current.
   @Nullable VarveException unavailable(PoolSite site);
+
+  /// Looks a row up in one pool.
+  ///
+  /// @throws VarveException if it is absent from the last known rows of a shared pool, to which
+  ///   another host may have added it
+  <T> Optional<T> find(UUID pool, Work<Optional<T>> query);
 
   /// Waits a few seconds at most.
   ///

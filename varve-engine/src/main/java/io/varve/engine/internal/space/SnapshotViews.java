@@ -94,7 +94,8 @@ public final class SnapshotViews {
       throws IOException {
     String name = Resolver.snapshotName(address);
     DiskRow disk = found.disk();
-    SnapshotRow row = context.read(tx -> tx.snapshot(disk.id(), name)).orElse(null);
+    SnapshotRow row =
+        context.rows().find(disk.pool(), tx -> tx.snapshot(disk.id(), name)).orElse(null);
     if (row != null && row.kind() == SnapshotKind.STORAGE) {
       Family near = context.read(tx -> Family.near(tx, disk, row.layer()));
       return () -> storage(found, near, row, created);

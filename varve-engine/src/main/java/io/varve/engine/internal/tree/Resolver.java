@@ -46,7 +46,11 @@ public final class Resolver {
   /// A short name that matches a disk and its replicas means the original. Warns if the original is
   /// gone and the name now means a replica.
   public Found disk(DiskAddress address) {
-    List<Found> named = context.read(tx -> disks(tx, address));
+    String pool = address.pool();
+    List<Found> named =
+        pool == null
+            ? context.read(tx -> disksNamed(tx, address))
+            : List.of(diskIn(pool(pool), address));
     List<Found> originals = named.size() > 1 ? Originals.of(context, named) : named;
     if (originals.size() == 1) {
       Found found = originals.getFirst();
@@ -81,15 +85,17 @@ public final class Resolver {
     }
   }
 
-  /// All disks that match the address; at least one.
-  private static List<Found> disks(CatalogTx tx, DiskAddress address) {
-    String poolName = address.pool();
-    if (poolName != null) {
-      PoolRow pool = tx.pool(poolName).orElseThrow(() -> noPool(poolName));
-      return tx.disk(pool.id(), address.disk())
-          .map(disk -> List.of(new Found(new PoolSite(pool), disk)))
-          .orElseThrow(() -> noDisk(address));
-    }
+  private Found diskIn(PoolSite site, DiskAddress address) {
+    UUID pool = site.row().id();
+    return context
+        .rows()
+        .find(pool, tx -> tx.disk(pool, address.disk()))
+        .map(disk -> new Found(site, disk))
+        .orElseThrow(() -> noDisk(address));
+  }
+
+  /// The disks of that name in all pools; at least one.
+  private static List<Found> disksNamed(CatalogTx tx, DiskAddress address) {
     List<DiskRow> named = tx.disksNamed(address.disk());
     if (named.isEmpty()) {
       throw noDisk(address);
@@ -128,7 +134,10 @@ public final class Resolver {
   /// that it is a storage snapshot.
   public SnapshotRow storageSnapshot(DiskRow disk, DiskAddress address) {
     String name = snapshotName(address);
-    return context.read(tx -> tx.snapshot(disk.id(), name)).orElseThrow(() -> noSnapshot(address));
+    return context
+        .rows()
+        .find(disk.pool(), tx -> tx.snapshot(disk.id(), name))
+        .orElseThrow(() -> noSnapshot(address));
   }
 
   public static String snapshotName(DiskAddress address) {
