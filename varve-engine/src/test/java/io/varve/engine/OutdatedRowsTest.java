@@ -10,7 +10,12 @@ import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,11 +48,17 @@ class OutdatedRowsTest {
       second.pools().rescan(pool);
       first.snapshots().create(disk, "s", SnapshotKindChoice.AUTO);
       first.disks().create("main", "b", DiskSpec.of(1 << 20));
+      DiskHost.of(first)
+          .open(disk, new DiskHost.Claim("serve:/s", "nbd", ClientProcess.UNKNOWN))
+          .close();
+      DiskOwner owner = Owners.of(first).of(disk);
       Path away = Files.move(pool.resolve(Rows.FILE_NAME), folder.resolve("away"));
 
       assertThatThrownBy(() -> second.snapshots().show(disk.at("s")))
           .isInstanceOf(DamagedException.class);
       assertThatThrownBy(() -> second.disks().show(newDisk)).isInstanceOf(DamagedException.class);
+      assertThatThrownBy(() -> Takeovers.of(second).ownedBy(owner.pool(), owner.host().id()))
+          .isInstanceOf(DamagedException.class);
       assertThat(second.disks().show(disk).name()).isEqualTo("a");
 
       Files.move(away, pool.resolve(Rows.FILE_NAME));

@@ -9,8 +9,8 @@ import io.varve.api.cluster.LeaveCluster;
 import io.varve.api.cluster.RemoveMember;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.ClusterVms;
@@ -21,9 +21,7 @@ import io.varve.server.etcd.EtcdKeys;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Collectors;
 
 /// Takes this host, or a failed member, out of the cluster.
 final class Leaving {
@@ -151,21 +149,14 @@ final class Leaving {
   }
 
   private void requireNoDisks(HostRecord host, String cure) {
-    Set<UUID> shared =
-        SharedPools.of(context.varve()).list().stream()
-            .map(SharedPools.SharedPool::id)
-            .collect(Collectors.toSet());
-    if (shared.isEmpty()) {
-      return;
-    }
-    for (DiskOwner owner : Owners.of(context.varve()).list()) {
-      if (shared.contains(owner.pool())
-          && owner.isExclusive()
-          && owner.host().id().equals(host.id())) {
-        throw refused(
-            "host-has-disks",
-            "'%s' owns disks of shared pools, such as %s".formatted(host.name(), owner.address()),
-            cure);
+    for (SharedPools.SharedPool pool : SharedPools.of(context.varve()).list()) {
+      for (DiskOwner owner : Takeovers.of(context.varve()).ownedBy(pool.id(), host.id())) {
+        if (owner.isExclusive()) {
+          throw refused(
+              "host-has-disks",
+              "'%s' owns disks of shared pools, such as %s".formatted(host.name(), owner.address()),
+              cure);
+        }
       }
     }
   }

@@ -160,7 +160,8 @@ public final class TakeoversImpl implements Takeovers {
 
   @Override
   public List<DiskOwner> ownedBy(UUID pool, UUID host) {
-    return Problems.guard(() -> context.read(tx -> owners.all(tx, pool))).stream()
+    return Problems.guard(() -> context.rows().readCurrent(pool, tx -> owners.all(tx, pool)))
+        .stream()
         .filter(owner -> owner.host().id().equals(host))
         .toList();
   }

@@ -84,15 +84,14 @@ public final class MetadataLogs implements Rows {
   }
 
   @Override
-  public <T> Optional<T> find(UUID pool, Work<Optional<T>> query) {
+  public <T> T readCurrent(UUID pool, Work<T> query) {
     return inTransaction(tx -> {
-      Optional<T> row = query.run(tx);
-      boolean missed = row.isEmpty() && tx.pool(pool).filter(PoolRouter::isVirtual).isPresent();
-      VarveException outdated = missed ? ((RoutingTx) tx).unavailable(pool) : null;
+      boolean virtual = tx.pool(pool).filter(PoolRouter::isVirtual).isPresent();
+      VarveException outdated = virtual ? ((RoutingTx) tx).unavailable(pool) : null;
       if (outdated != null && ClusterRow.of(tx, pool).isPresent()) {
         throw outdated;
       }
-      return row;
+      return query.run(tx);
     });
   }
 

@@ -30,11 +30,14 @@ public interface Rows extends Catalog {
   /// Returns why the pool's rows are only the last known ones, or null if they are current.
   @Nullable VarveException unavailable(PoolSite site);
 
-  /// Looks a row up in one pool.
-  ///
-  /// @throws VarveException if it is absent from the last known rows of a shared pool, to which
-  ///   another host may have added it
-  <T> Optional<T> find(UUID pool, Work<Optional<T>> query);
+  /// Like [#inTransaction], but fails instead of using the last known rows of this pool if it is
+  /// shared, because another host may have changed them.
+  <T> T readCurrent(UUID pool, Work<T> query);
+
+  /// Looks a row up in one pool. Only [#readCurrent] can show that it is absent.
+  default <T> Optional<T> find(UUID pool, Work<Optional<T>> query) {
+    return inTransaction(query).or(() -> readCurrent(pool, query));
+  }
 
   /// Waits a few seconds at most.
   ///
