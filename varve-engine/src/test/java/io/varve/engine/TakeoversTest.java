@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
@@ -175,6 +176,29 @@ class TakeoversTest {
     Files.delete(lower);
 
     assertThat(Takeovers.of(second).seize(Owners.of(second).of(DISK), () -> {})).isTrue();
+  }
+
+  @Test
+  void aHostThatCannotReadTheLogDoesNotReportWhatIsNewAsMissing() throws IOException {
+    first.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
+    first.disks().create("main", "b", DiskSpec.of(1 << 20));
+    DiskHost.of(first).open(DISK, CLIENT).close();
+    DiskOwner owner = Owners.of(first).of(DISK);
+    Path log = folder.resolve("main").resolve(Rows.FILE_NAME);
+    Path away = Files.move(log, folder.resolve("away"));
+
+    assertThatThrownBy(() -> second.snapshots().show(DISK.at("s")))
+        .isInstanceOf(DamagedException.class);
+    assertThatThrownBy(() -> second.disks().show(DiskAddress.parse("main/b")))
+        .isInstanceOf(DamagedException.class);
+    assertThatThrownBy(() -> Takeovers.of(second).ownedBy(owner.pool(), owner.host().id()))
+        .isInstanceOf(DamagedException.class);
+    assertThat(second.disks().show(DISK).name()).isEqualTo("a");
+
+    Files.move(away, log);
+    assertThat(second.snapshots().show(DISK.at("s")).name()).isEqualTo("s");
+    assertThatThrownBy(() -> second.snapshots().show(DISK.at("t")))
+        .isInstanceOf(NotFoundException.class);
   }
 
   @Test
