@@ -154,11 +154,13 @@ final class HostMaintenance {
     for (String domain : UnregisteredDomains.of(parts.peers().cluster().store(), host.id())) {
       left.add("domain '" + domain + "' uses a shared disk, and is not registered");
     }
-    for (DiskOwner owner : parts.owners().list()) {
-      String vm = owner.vm();
-      boolean reported = vm != null && (failures.containsKey(vm) || stopped.contains(vm));
-      if (owner.isExclusive() && owner.host().id().equals(host.id()) && !reported) {
-        left.add("disk '" + owner.address() + "' is in use");
+    for (SharedPools.SharedPool pool : SharedPools.of(parts.varve()).list()) {
+      for (DiskOwner owner : Takeovers.of(parts.varve()).ownedBy(pool.id(), host.id())) {
+        String vm = owner.vm();
+        boolean reported = vm != null && (failures.containsKey(vm) || stopped.contains(vm));
+        if (owner.isExclusive() && !reported) {
+          left.add("disk '" + owner.address() + "' is in use");
+        }
       }
     }
     if (!left.isEmpty()) {
