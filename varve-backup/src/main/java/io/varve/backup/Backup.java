@@ -16,6 +16,12 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
           .thenComparing(Backup::time)
           .thenComparing(Backup::id);
 
+  /// The time that retention goes by. A scheduled backup belongs to the period of its snapshot,
+  /// even if it was written later, as after a revert.
+  Instant date() {
+    return manifest.scheduled() ? manifest.taken() : time;
+  }
+
   /// The eight digits that restic prints.
   public String shortId() {
     return id.substring(0, 8);

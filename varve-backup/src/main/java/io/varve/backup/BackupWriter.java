@@ -14,6 +14,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
@@ -94,7 +95,8 @@ final class BackupWriter {
                   own.description())));
     }
     Manifest manifest =
-        new Manifest(source.name(), source.id(), sequence, keep, disks, source.state());
+        new Manifest(
+            source.name(), source.id(), sequence, keep, isScheduled(), disks, source.state());
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());
@@ -106,6 +108,16 @@ final class BackupWriter {
           "Take another snapshot.",
           e);
     }
+  }
+
+  /// A backup remains a scheduled one if its snapshot is renamed.
+  private boolean isScheduled() {
+    BackupTarget.Disk first = source.disks().getFirst();
+    ReplicaSnapshot snapshot = first.snapshot();
+    Earlier base = bases.get(first.name());
+    return base != null && base.snapshot.equals(snapshot.id())
+        ? base.backup.manifest().scheduled()
+        : snapshot.automatic() && Schedule.isSnapshotName(snapshot.name());
   }
 
   /// The bytes that were uploaded, by [BackupTarget.Disk#name].

@@ -5,6 +5,7 @@ import io.varve.backup.restic.Json;
 import io.varve.engine.Names;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
@@ -28,12 +29,14 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param source the permanent id of the VM or the disk
 /// @param sequence orders the backups of one source, whatever the clock did
 /// @param keep the retention of that source's backups; null keeps all
+/// @param scheduled a schedule took the snapshot, so only other such backups expire this one
 /// @param state null for a disk without a VM
 public record Manifest(
     String name,
     UUID source,
     long sequence,
     @Nullable Keep keep,
+    boolean scheduled,
     List<Disk> disks,
     @Nullable ReplicaState state) {
   static final String FILE = "varve.json";
@@ -76,7 +79,7 @@ public record Manifest(
   }
 
   Manifest withSequence(long changed) {
-    return new Manifest(name, source, changed, keep, disks, state);
+    return new Manifest(name, source, changed, keep, scheduled, disks, state);
   }
 
   ObjectNode encode() {
@@ -87,6 +90,9 @@ public record Manifest(
             .put("source", source.toString())
             .put("sequence", sequence)
             .put("keep", Objects.toString(keep, null));
+    if (scheduled != Schedule.isSnapshotName(snapshot())) {
+      json.put("scheduled", scheduled);
+    }
     ArrayNode list = json.putArray("disks");
     for (Disk disk : disks) {
       list.addObject()
@@ -146,11 +152,13 @@ public record Manifest(
       throw new IllegalArgumentException("it has no disk");
     }
     String keep = Json.optionalText(json, "keep");
+    String snapshot = disks.values().iterator().next().snapshot.name();
     return new Manifest(
         name(json, "name"),
         id(json, "source"),
         Json.number(json, "sequence", Long.MAX_VALUE / 2),
         keep == null ? null : Keep.parse(keep),
+        json.path("scheduled").booleanValue(Schedule.isSnapshotName(snapshot)),
         List.copyOf(disks.values()),
         json.hasNonNull("state") ? state(json.path("state"), disks) : null);
   }

@@ -245,7 +245,12 @@ public final class Repository implements AutoCloseable {
       extendLocks();
       if (keep != null) {
         expired.addAll(
-            keep.past(history.reversed(), Backup::time, environment.clock.instant(), zone));
+            keep.past(
+                history.reversed(),
+                each -> each.manifest().scheduled(),
+                Backup::date,
+                environment.clock.instant(),
+                zone));
         expired.remove(backup);
         expired.forEach(each -> files.delete(ResticRepository.SNAPSHOTS, Id.parse(each.id())));
       }

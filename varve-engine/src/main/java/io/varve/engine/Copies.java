@@ -96,7 +96,7 @@ public interface Copies {
   enum Snapshotting {
     /// Unless the disks are proved unchanged.
     IF_CHANGED,
-    /// Like [#IF_CHANGED], but takes none if a schedule provides snapshots at least daily.
+    /// Like [#IF_CHANGED], but takes none while a schedule runs at least daily.
     UNLESS_SCHEDULED,
     NEVER
   }

@@ -63,7 +63,8 @@ final class BackupGroup {
             + " another one. If the command is interrupted, repeat it.",
         "",
         "The retention is stored in the backup, and applies until --keep changes it. The first"
-            + " backup of a VM takes that of its schedule, or keeps all.",
+            + " backup of a VM takes that of its schedule, or keeps all. Only scheduled backups"
+            + " expire a scheduled backup.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

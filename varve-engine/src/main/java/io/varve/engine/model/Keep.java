@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -111,6 +112,24 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
     }
     newestFirst.removeAll(kept);
     return newestFirst.reversed();
+  }
+
+  /// Like [#past(List, Function, Instant, ZoneId)], but an additional snapshot never displaces a
+  /// scheduled one. The rule applies to each kind separately. An additional snapshot that is older
+  /// than all retained scheduled ones stays only if the rule retains it among both kinds.
+  public <T> List<T> past(
+      List<T> all, Predicate<T> scheduled, Function<T, Instant> taken, Instant now, ZoneId zone) {
+    Set<T> expired = new HashSet<>(past(all.stream().filter(scheduled).toList(), taken, now, zone));
+    expired.addAll(past(all.stream().filter(scheduled.negate()).toList(), taken, now, zone));
+    Instant oldest =
+        all.stream()
+            .filter(each -> scheduled.test(each) && !expired.contains(each))
+            .map(taken)
+            .min(Comparator.naturalOrder())
+            .orElse(Instant.MIN);
+    return past(all, taken, now, zone).stream()
+        .filter(each -> expired.contains(each) || taken.apply(each).isBefore(oldest))
+        .toList();
   }
 
   public boolean isNone() {

@@ -32,4 +32,10 @@ public record Schedule(
   public Schedule(ScheduleSubject subject, Keep keep, Cadence every, int stopAt, boolean quiesce) {
     this(subject, keep, every, stopAt, quiesce, null);
   }
+
+  /// True if a schedule names its snapshots like this. Among the snapshots that no user took, that
+  /// distinguishes them from those of replication, also on other hosts.
+  public static boolean isSnapshotName(String name) {
+    return name.matches("auto-\\d{4}-\\d\\d-\\d\\d-\\d{4}(-\\d+)*");
+  }
 }

@@ -88,9 +88,9 @@ public final class BackupHandlers {
     }
     for (CreatedBackup each : backups) {
       StoredBackup backup = each.backup();
-      if (each.created() && backup.keep() != null && !backup.snapshot().startsWith("copy-")) {
+      if (each.created() && backup.keep() != null && !backup.snapshot().matches("(auto|copy)-.*")) {
         warnings.add(
-            "the retention also applies to %s@%s, so a later backup may replace it"
+            "the retention also applies to %s@%s, so a later unscheduled backup may replace it"
                 .formatted(backup.name(), backup.snapshot()));
       }
     }

@@ -8,6 +8,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -44,7 +45,7 @@ final class SourceSnapshots {
   private static final DateTimeFormatter NAME =
       DateTimeFormatter.ofPattern("'copy-'yyyy-MM-dd-HHmmss");
 
-  /// A scheduled snapshot of this age shows that a daily schedule is still running.
+  /// A daily schedule that has not run for longer is failing or paused.
   private static final Duration RECENT = Duration.ofHours(25);
 
   private final Context context;
@@ -83,16 +84,14 @@ final class SourceSnapshots {
       if (policy == Copies.Snapshotting.NEVER) {
         return new Selection(existing, upToDate, warnings, null);
       }
-      boolean scheduled =
-          policy == Copies.Snapshotting.UNLESS_SCHEDULED && complete && isRecent(existing);
-      boolean withVm = hasVmState(existing);
-      if (!force && scheduled && !withVm) {
-        warnings.add(
-            ("the schedule takes snapshots of the disk only, so the replica lacks the current"
-                    + " definition of VM '%s'; schedule the VM instead")
-                .formatted(group.atomicVm()));
+      if (!force && policy == Copies.Snapshotting.UNLESS_SCHEDULED) {
+        Map<String, SnapshotView> standing = untilNextScheduled();
+        if (!standing.isEmpty()) {
+          return new Selection(
+              standing, upToDate && standing.equals(existing), lacksOf(standing), null);
+        }
       }
-      if (!force && ((upToDate && withVm) || scheduled)) {
+      if (!force && upToDate && hasVmState(existing)) {
         return new Selection(existing, upToDate, warnings, null);
       }
       return take(hooks);
@@ -119,39 +118,93 @@ final class SourceSnapshots {
     return group.disks().stream().allMatch(disk -> services.disks().isUnchanged(address(disk)));
   }
 
-  private boolean isRecent(Map<String, SnapshotView> snapshots) throws IOException {
-    Instant now = Instant.ofEpochMilli(context.now());
+  /// The snapshots to send while the schedule's next one is awaited: the newest of the whole group,
+  /// whoever took them. Empty if the schedule does not run, or has provided none.
+  private Map<String, SnapshotView> untilNextScheduled() throws IOException {
+    Map<String, List<SnapshotView>> branches = branches();
+    Map<String, SnapshotView> newest =
+        branches.size() == 1 ? newestOfOnlyDisk(branches) : newestAtomic(branches);
+    Instant overdue = Instant.ofEpochMilli(context.now()).minus(RECENT);
     for (Resolver.Found disk : group.disks()) {
-      SnapshotView view = snapshots.get(disk.address());
-      if (view == null
-          || !replication.isScheduled(disk, view)
-          || view.created().isAfter(now)
-          || view.created().isBefore(now.minus(RECENT))) {
-        return false;
+      Instant run = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(Instant.MIN);
+      SnapshotView selected = newest.get(disk.address());
+      if (selected == null || run.isBefore(overdue)) {
+        return Map.of();
+      }
+      // The schedule has taken a snapshot of this disk alone, or has found it unchanged since one.
+      if (Objects.requireNonNull(branches.get(disk.address())).reversed().stream()
+          .takeWhile(view -> !view.equals(selected))
+          .anyMatch(view -> replication.isScheduled(disk, view) || view.created().isBefore(run))) {
+        return Map.of();
       }
     }
-    return true;
+    return newest;
+  }
+
+  private Map<String, SnapshotView> newestOfOnlyDisk(Map<String, List<SnapshotView>> branches)
+      throws IOException {
+    Resolver.Found disk = group.disks().getFirst();
+    for (SnapshotView view : branches.values().iterator().next().reversed()) {
+      Map<String, SnapshotView> candidate = Map.of(disk.address(), view);
+      if (replication.isScheduled(disk, view) || hasVmState(candidate)) {
+        return candidate;
+      }
+    }
+    return Map.of();
+  }
+
+  private List<String> lacksOf(Map<String, SnapshotView> scheduled) throws IOException {
+    return hasVmState(scheduled)
+        ? List.of()
+        : List.of(
+            ("the schedule takes snapshots of the disk only, so the replica lacks the current"
+                    + " definition of VM '%s'; schedule the VM instead")
+                .formatted(group.atomicVm()));
+  }
+
+  /// The current branch of each disk, oldest first, by the disk's address.
+  private Map<String, List<SnapshotView>> branches() {
+    Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
+    for (Resolver.Found disk : group.disks()) {
+      branches.put(disk.address(), SourceHistory.of(services, address(disk)).currentBranch());
+    }
+    return branches;
   }
 
   /// The newest existing snapshot of the group. Warns unless that is every disk's current one.
   private Map<String, SnapshotView> existing(List<String> warnings) {
-    Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
+    Map<String, List<SnapshotView>> branches = branches();
     Map<String, SnapshotView> current = new LinkedHashMap<>();
-    for (Resolver.Found disk : group.disks()) {
-      List<SnapshotView> branch = SourceHistory.of(services, address(disk)).currentBranch();
-      branches.put(disk.address(), branch);
+    branches.forEach((disk, branch) -> {
       if (branch.isEmpty()) {
-        warnings.add(disk.address() + " has no snapshot and is not replicated");
+        warnings.add(disk + " has no snapshot and is not replicated");
       } else {
-        current.put(disk.address(), branch.getLast());
+        current.put(disk, branch.getLast());
       }
-    }
+    });
     String vm = group.atomicVm();
     if (vm == null || branches.size() == 1) {
       return current;
     }
+    Map<String, SnapshotView> atomic = newestAtomic(branches);
+    if (atomic.isEmpty()) {
+      warnings.add(
+          "the disks of VM '%s' have no common snapshot, so their replicas are from different times"
+              .formatted(vm));
+      return current;
+    }
+    if (!atomic.equals(current)) {
+      warnings.add(
+          "snapshots of single disks after %s@%s are not replicated"
+              .formatted(vm, atomic.values().iterator().next().name()));
+    }
+    return atomic;
+  }
+
+  /// The newest snapshot of the VM that is on all of these branches; empty if there is none.
+  private Map<String, SnapshotView> newestAtomic(Map<String, List<SnapshotView>> branches) {
     Set<String> atomic =
-        services.vms().show(vm).snapshots().stream()
+        services.vms().show(Objects.requireNonNull(group.atomicVm())).snapshots().stream()
             .filter(view -> view.asked() != null)
             .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
             .map(VmSnapshotView::name)
@@ -159,18 +212,10 @@ final class SourceSnapshots {
     for (SnapshotView candidate : branches.values().iterator().next().reversed()) {
       Map<String, SnapshotView> named = named(branches, candidate.name());
       if (atomic.contains(candidate.name()) && named.size() == branches.size()) {
-        if (!named.equals(current)) {
-          warnings.add(
-              "snapshots of single disks after %s@%s are not replicated"
-                  .formatted(vm, candidate.name()));
-        }
         return named;
       }
     }
-    warnings.add(
-        "the disks of VM '%s' have no common snapshot, so their replicas are from different times"
-            .formatted(vm));
-    return current;
+    return Map.of();
   }
 
   private static Map<String, SnapshotView> named(

@@ -9,6 +9,7 @@ import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /// Decides which scheduled snapshots of a disk no rule keeps. It deletes nothing.
@@ -126,12 +128,19 @@ final class Retention {
         all.stream().filter(each -> !each.taken().isAfter(now)).toList();
     Map<RetentionCandidate, Instant> ordered = ordered(present, every);
     Set<RetentionCandidate> expendable = new HashSet<>(present);
+    // On a replica, the others are those that a transfer took.
+    Predicate<RetentionCandidate> scheduled = each -> Schedule.isSnapshotName(each.name());
     for (Keep rule : rules) {
-      expendable.retainAll(new HashSet<>(rule.past(present, RetentionCandidate::taken, now, zone)));
+      expendable.retainAll(
+          new HashSet<>(rule.past(present, scheduled, RetentionCandidate::taken, now, zone)));
       expendable.retainAll(
           new HashSet<>(
               rule.past(
-                  present, each -> ordered.getOrDefault(each, each.taken()), Instant.MAX, zone)));
+                  present,
+                  scheduled,
+                  each -> ordered.getOrDefault(each, each.taken()),
+                  Instant.MAX,
+                  zone)));
     }
     return expendable.stream()
         .map(RetentionCandidate::id)
