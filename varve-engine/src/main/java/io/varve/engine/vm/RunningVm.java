@@ -129,6 +129,18 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// from its stored definition.
   List<VmFile> files() throws VmException;
 
+  /// Where its definition keeps the [#files], whether or not they exist. Empty if it has no stored
+  /// definition.
+  default List<FirmwareStore> firmware() throws VmException {
+    return List.of();
+  }
+
+  /// True if the hypervisor knows that the VM has been started, which creates its [#files]. It may
+  /// forget that.
+  default boolean hasRun() throws VmException {
+    return state() != VmState.OFF;
+  }
+
   /// Resumes the VM from saved memory. The files in [#disks()] must have the contents that they had
   /// when the memory was saved.
   ///

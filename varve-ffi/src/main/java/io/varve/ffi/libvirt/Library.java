@@ -52,6 +52,8 @@ import java.util.Optional;
 /// @param createTransient `virDomainPtr virDomainCreateXML(virConnectPtr conn, const char *xmlDesc,
 ///   unsigned int flags)`
 /// @param capabilities `char *virConnectGetCapabilities(virConnectPtr conn)`, for [#free]
+/// @param toNative `char *virConnectDomainXMLToNative(virConnectPtr conn, const char *format, const
+///   char *xml, unsigned int flags)`, for [#free]
 /// @param restore `int virDomainRestoreFlags(virConnectPtr conn, const char *from, const char
 ///   *dxml, unsigned int flags)`
 /// @param freeDomain `int virDomainFree(virDomainPtr domain)`
@@ -137,6 +139,7 @@ record Library(
     MethodHandle define,
     MethodHandle createTransient,
     MethodHandle capabilities,
+    MethodHandle toNative,
     MethodHandle restore,
     MethodHandle freeDomain,
     MethodHandle xml,
@@ -216,6 +219,7 @@ record Library(
         returnsPointer(libvirt, "virDomainDefineXML", ADDRESS, ADDRESS),
         returnsPointer(libvirt, "virDomainCreateXML", ADDRESS, ADDRESS, JAVA_INT),
         returnsPointer(libvirt, "virConnectGetCapabilities", ADDRESS),
+        returnsPointer(libvirt, "virConnectDomainXMLToNative", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),
         returnsPointer(libvirt, "virDomainGetXMLDesc", ADDRESS, JAVA_INT),

@@ -79,6 +79,17 @@ public final class LibvirtConnection implements AutoCloseable {
     return library.takeText(() -> (MemorySegment) library.capabilities().invokeExact(connection));
   }
 
+  /// `virConnectDomainXMLToNative`: the command line that QEMU would get for this definition.
+  public String commandLine(String xml) throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment format = arena.allocateFrom("qemu-argv");
+      MemorySegment text = arena.allocateFrom(xml);
+      return library.takeText(
+          () -> (MemorySegment) library.toNative().invokeExact(connection, format, text, 0));
+    }
+  }
+
   /// The domain of that name, running or off.
   ///
   /// @throws LibvirtException with [LibvirtException#NO_DOMAIN] if there is none

@@ -66,6 +66,12 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_PAUSED_IOERROR`
   private static final int PAUSED_IOERROR = 5;
 
+  /// `VIR_DOMAIN_SHUTOFF_UNKNOWN`
+  private static final int SHUTOFF_UNKNOWN = 0;
+
+  /// `VIR_DOMAIN_SHUTOFF_FAILED`: its start has failed.
+  private static final int SHUTOFF_FAILED = 6;
+
   /// `VIR_DOMAIN_SHUTOFF_SHUTDOWN`
   private static final int SHUTOFF_SHUTDOWN = 1;
 
@@ -178,6 +184,15 @@ public final class LibvirtDomain implements AutoCloseable {
       return state(reason) == LibvirtState.SHUTOFF
           && List.of(SHUTOFF_SHUTDOWN, SHUTOFF_DESTROYED, SHUTOFF_SAVED)
               .contains(reason.get(JAVA_INT, 0));
+    }
+  }
+
+  /// `virDomainGetState`: true if it is active, or has been since its daemon started.
+  public boolean hasRun() throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment reason = arena.allocate(JAVA_INT);
+      return state(reason) != LibvirtState.SHUTOFF
+          || !List.of(SHUTOFF_UNKNOWN, SHUTOFF_FAILED).contains(reason.get(JAVA_INT, 0));
     }
   }
 

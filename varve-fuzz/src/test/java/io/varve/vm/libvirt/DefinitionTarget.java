@@ -90,7 +90,7 @@ public final class DefinitionTarget implements FuzzTarget {
             new NewVm(xml, Map.of("vda", DISK), List.of(), false, false, xml, List.of("vdb")));
     builder.identify("new", new UUID(1, 1).toString());
     builder.renewAddresses("it is a clone");
-    builder.firmware(List.of(), Path.of("/pool/variables"));
+    builder.firmware(List.of(), Path.of("/pool/variables"), true);
     builder.changes();
     requireNoPath(Definition.parse(builder.definition().xml()).root());
   }

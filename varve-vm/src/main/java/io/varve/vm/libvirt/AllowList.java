@@ -209,6 +209,8 @@ final class AllowList {
   private static final Map<String, String> NEEDS =
       Map.of("tpm", "backend", "rng", "backend", "channel", "target", "disk", "target");
 
+  private static final String LIBOSINFO = "http://libosinfo.org/xmlns/libvirt/domain/1.0";
+  private static final Pattern OS_ID = Pattern.compile("https?://[\\w./+-]{1,200}");
   private static final String TEXT = "#";
   private static final String REASON = "not on the allow-list";
   private static final Map<String, Rule> BY_PATH = parse();
@@ -243,6 +245,10 @@ final class AllowList {
         || isDefault(source)) {
       return;
     }
+    if (path.isEmpty() && source.getTagName().equals("metadata")) {
+      Xml.children(source).forEach(entry -> metadata(entry, parent));
+      return;
+    }
     Map<String, String> values = values(source);
     if (rule == null || !rule.decisive.stream().allMatch(key -> allows(rule, key, values))) {
       report(owner + describe(source));
@@ -270,6 +276,22 @@ final class AllowList {
     }
   }
 
+  /// Keeps the ID of the guest's operating system, by which virt-manager and Cockpit choose the
+  /// defaults of new devices. Other programs may act on their metadata, so it is left out.
+  private void metadata(Element entry, Element domain) {
+    List<Element> parts = Xml.children(entry);
+    String id = parts.size() == 1 ? parts.getFirst().getAttribute("id") : "";
+    if (!LIBOSINFO.equals(entry.getNamespaceURI()) || !OS_ID.matcher(id).matches()) {
+      report("metadata " + entry.getTagName());
+      return;
+    }
+    Element info = domain.getOwnerDocument().createElementNS(LIBOSINFO, "libosinfo:libosinfo");
+    Element os = domain.getOwnerDocument().createElementNS(LIBOSINFO, "libosinfo:os");
+    os.setAttribute("id", id);
+    info.appendChild(os);
+    Xml.child(domain, "metadata").orElseGet(() -> Xml.add(domain, "metadata")).appendChild(info);
+  }
+
   /// True for an element that only repeats what libvirt chooses without it.
   private static boolean isDefault(Element element) {
     return switch (element.getTagName()) {
@@ -277,7 +299,6 @@ final class AllowList {
       case "seclabel" ->
           element.getAttribute("type").equals("dynamic")
               && Xml.child(element, "baselabel").isEmpty();
-      case "metadata" -> Xml.children(element).isEmpty();
       default -> false;
     };
   }

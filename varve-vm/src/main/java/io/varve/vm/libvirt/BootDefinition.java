@@ -26,6 +26,7 @@ final class BootDefinition {
     Definition stored = domain.parse(xml);
     String unchanged = stored.xml();
     complete(stored, domain.ofGuest());
+    nameVariables(stored, domain);
     String completed = stored.xml();
     return (completed.equals(unchanged) ? xml : completed + "\n")
         + (domain.calls().autostart() ? AUTOSTART + "\n" : "");
@@ -55,12 +56,16 @@ final class BootDefinition {
         Xml.addCopy(Xml.child(stored.root(), "devices").orElseThrow(), copy);
       }
     }
-    // Older versions of libvirt select the file of the UEFI variables at each start.
-    for (Element os : Xml.children(stored.root(), "os")) {
-      if (os.getAttribute("firmware").equals("efi") && Xml.child(os, "nvram").isEmpty()) {
-        Xml.descendants(live.root(), "os", "nvram")
-            .forEach(nvram -> Xml.add(os, "nvram").setTextContent(nvram.getTextContent()));
-      }
+  }
+
+  /// Older versions of libvirt select the file of the UEFI variables at each start. With its path,
+  /// the definition shows that the snapshot has looked for them.
+  private static void nameVariables(Definition stored, Domain domain) throws LibvirtException {
+    if (DefinedFiles.hasUnnamedVariables(stored.root())) {
+      Element os = Xml.child(stored.root(), "os").orElseThrow();
+      Xml.child(os, "nvram")
+          .orElseGet(() -> Xml.add(os, "nvram"))
+          .setTextContent(String.valueOf(domain.firmware(stored.root()).getFirst().path()));
     }
   }
 

@@ -1,62 +1,129 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.FirmwareStore;
+import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.VmFile;
+import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.vm.TpmState;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
-/// Finds the small files of a domain: the variables of its firmware, which the definition names,
-/// and the state of its TPM, which libvirt keeps in a folder by the domain's UUID.
+/// Finds the UEFI variables and the TPM state of a domain. If the definition has no path for them,
+/// libvirt derives it from the domain's name or UUID.
 final class DefinedFiles {
+  /// Called only for a definition without a path.
+  interface Defaults {
+    StateFolders folders() throws LibvirtException;
+  }
+
   private DefinedFiles() {}
 
-  static List<VmFile> of(Element domain) {
+  static List<FirmwareStore> stores(Element domain, Defaults defaults) throws LibvirtException {
+    List<FirmwareStore> stores = new ArrayList<>();
+    if (hasVariables(domain)) {
+      stores.add(new FirmwareStore(Kind.UEFI, variables(domain, defaults), false));
+    }
+    for (Element backend : emulatedTpms(domain)) {
+      Element source = Xml.child(backend, "source").orElse(null);
+      stores.add(
+          source == null
+              ? new FirmwareStore(
+                  Kind.TPM,
+                  defaults.folders().tpm(text(domain, "uuid"), backend.getAttribute("version")),
+                  true)
+              : new FirmwareStore(
+                  Kind.TPM,
+                  absolute(source.getAttribute("path")),
+                  !source.getAttribute("type").equals("file")));
+    }
+    return stores;
+  }
+
+  /// The files that exist in these stores. One that this user cannot see is listed too, so that the
+  /// attempt to read it fails.
+  static List<VmFile> in(List<FirmwareStore> stores) {
     List<VmFile> files = new ArrayList<>();
-    Xml.child(domain, "os")
-        .flatMap(boot -> Xml.child(boot, "nvram"))
-        .flatMap(DefinedFiles::path)
-        // One that this user cannot see is listed, so that a snapshot reports it as not saved.
-        .filter(file -> Files.isRegularFile(file) || !(Files.exists(file) || Files.notExists(file)))
-        .ifPresent(file -> files.add(new VmFile("uefi-vars", file)));
-    for (Element tpm : devices(domain, "tpm")) {
-      tpmFolders(domain, tpm).map(TpmState::in).forEach(files::addAll);
+    for (FirmwareStore store : stores) {
+      Path path = store.path();
+      if (path == null) {
+        continue;
+      }
+      if (store.directory()) {
+        files.addAll(TpmState.in(path));
+      } else if (Files.isRegularFile(path) || !(Files.exists(path) || Files.notExists(path))) {
+        String name = store.kind() == Kind.UEFI ? FirmwareStore.VARIABLES : FirmwareStore.TPM_FILE;
+        files.add(new VmFile(name, path));
+      }
     }
     return files;
   }
 
-  /// What an element has as its text, or in a `source`.
-  private static Optional<Path> path(Element element) {
-    String path =
-        Xml.child(element, "source")
+  /// False for BIOS, and for UEFI firmware that is stateless or in ROM.
+  static boolean hasVariables(Element domain) {
+    Element os = Xml.child(domain, "os").orElse(null);
+    if (os == null) {
+      return false;
+    }
+    Optional<Element> loader = Xml.child(os, "loader");
+    String type = loader.map(each -> each.getAttribute("type")).orElse("");
+    return loader.filter(each -> each.getAttribute("stateless").equals("yes")).isEmpty()
+        && (Xml.child(os, "nvram").isPresent()
+            || type.equals("pflash")
+            || (type.isEmpty() && os.getAttribute("firmware").equals("efi")));
+  }
+
+  /// True if libvirt selects the file of the variables at each start, as it does before 9.2 for
+  /// `<os firmware='efi'>`.
+  static boolean hasUnnamedVariables(Element domain) {
+    return hasVariables(domain)
+        && writableLoader(domain).isEmpty()
+        && Xml.descendants(domain, "os", "nvram").stream()
+            .allMatch(nvram -> Xml.children(nvram).isEmpty() && nvram.getTextContent().isBlank());
+  }
+
+  static List<Element> emulatedTpms(Element domain) {
+    return Xml.descendants(domain, "devices", "tpm", "backend").stream()
+        .filter(backend -> backend.getAttribute("type").equals("emulator"))
+        .toList();
+  }
+
+  /// Null for variables on a block device or a network disk.
+  private static @Nullable Path variables(Element domain, Defaults defaults)
+      throws LibvirtException {
+    if (hasUnnamedVariables(domain)) {
+      return defaults.folders().variables(text(domain, "name"));
+    }
+    Element holder =
+        Xml.descendants(domain, "os", "nvram").stream()
+            .findFirst()
+            .or(() -> writableLoader(domain))
+            .orElseThrow();
+    return absolute(
+        Xml.child(holder, "source")
             .map(source -> source.getAttribute("file"))
-            .orElseGet(element::getTextContent)
-            .strip();
-    return path.startsWith("/") ? Optional.of(Path.of(path)) : Optional.empty();
+            .orElseGet(holder::getTextContent));
   }
 
-  private static List<Element> devices(Element domain, String kind) {
-    return Xml.child(domain, "devices").map(all -> Xml.children(all, kind)).orElse(List.of());
+  /// A flash image that has both the firmware and its variables.
+  private static Optional<Element> writableLoader(Element domain) {
+    return Xml.descendants(domain, "os", "loader").stream()
+        .filter(loader -> loader.getAttribute("type").equals("pflash"))
+        .filter(loader -> !loader.getAttribute("readonly").equals("yes"))
+        .filter(loader -> !loader.getTextContent().isBlank())
+        .findFirst();
   }
 
-  private static Stream<Path> tpmFolders(Element domain, Element tpm) {
-    Optional<Element> backend = Xml.child(tpm, "backend");
-    if (backend.isEmpty() || !backend.get().getAttribute("type").equals("emulator")) {
-      return Stream.empty();
-    }
-    Optional<Element> named = Xml.child(backend.get(), "source");
-    if (named.isPresent()) {
-      return Stream.of(named.get().getAttribute("path"))
-          .filter(path -> !path.isEmpty())
-          .map(Path::of);
-    }
-    String id = Xml.child(domain, "uuid").map(Element::getTextContent).orElse("none").strip();
-    return Stream.of(StateFolders.SYSTEM, StateFolders.session())
-        .map(folders -> folders.tpm(id, backend.get().getAttribute("version")));
+  private static @Nullable Path absolute(String path) {
+    return path.strip().startsWith("/") ? Path.of(path.strip()) : null;
+  }
+
+  private static String text(Element domain, String child) {
+    return Xml.child(domain, child).map(Element::getTextContent).orElse("none").strip();
   }
 }

@@ -3,7 +3,6 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NonFileDisk;
-import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.util.List;
 import java.util.Optional;
@@ -130,11 +129,6 @@ final class Definition {
     } else if (Xml.children(metadata).isEmpty()) {
       root().removeChild(metadata);
     }
-  }
-
-  /// The small files that belong to its state, as far as they are there.
-  List<VmFile> files() {
-    return DefinedFiles.of(root());
   }
 
   Element root() {

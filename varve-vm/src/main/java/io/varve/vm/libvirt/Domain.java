@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.util.List;
 import java.util.Optional;
+import org.w3c.dom.Element;
 
 /// A domain, as the orders of this package reach it.
 ///
 /// @param name its current name in libvirt
+/// @param uri of its libvirt
 /// @param connection to its libvirt
 /// @param calls libvirt's functions for it
-record Domain(String name, LibvirtConnection connection, LibvirtDomain calls) {
+record Domain(String name, String uri, LibvirtConnection connection, LibvirtDomain calls) {
   VmState state() throws LibvirtException {
     return switch (calls.state()) {
       case RUNNING, BLOCKED, SHUTDOWN -> VmState.RUNNING;
@@ -36,6 +40,11 @@ record Domain(String name, LibvirtConnection connection, LibvirtDomain calls) {
   /// A definition of this domain, with its volumes resolved.
   Definition parse(String xml) throws LibvirtException {
     return Volumes.resolve(Definition.parse(xml), connection);
+  }
+
+  /// Where a definition of this daemon keeps its UEFI variables and TPM state.
+  List<FirmwareStore> firmware(Element definition) throws LibvirtException {
+    return DefinedFiles.stores(definition, () -> StateFolders.of(uri, connection));
   }
 
   /// See [io.varve.engine.vm.RunningVm#isPausedByServer].

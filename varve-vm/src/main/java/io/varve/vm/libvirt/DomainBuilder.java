@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import static io.varve.engine.model.VmCloneChange.Kind.CHANGED;
+import static io.varve.engine.model.VmCloneChange.Kind.DROPPED;
+
 import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.model.VmCloneChange.Kind;
+import io.varve.engine.vm.FirmwareStore;
+import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
@@ -18,22 +23,26 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.w3c.dom.Element;
 
 /// Builds the definition of a [NewVm] for this host, and lists the files to copy. It writes
 /// nothing.
 final class DomainBuilder {
-  private static final String VARIABLES = "uefi-vars";
-  private static final Pattern TPM_FILE = Pattern.compile("tpm-(tpm[\\w.-]*)");
+  /// A saved file to install.
+  ///
+  /// @param qcow2 the format that the new definition expects
+  record Copy(Path saved, boolean qcow2) {
+    byte[] content() throws IOException {
+      return VariablesFile.read(saved, qcow2);
+    }
+  }
 
   private final NewVm vm;
   private final Element original;
   private final Definition built;
   private final List<VmCloneChange> changes = new ArrayList<>();
-  private final Map<Path, Path> copies = new LinkedHashMap<>();
+  private final Map<Path, Copy> copies = new LinkedHashMap<>();
   private final List<VmFile> unplaced;
 
   DomainBuilder(NewVm vm) throws VmException {
@@ -49,7 +58,7 @@ final class DomainBuilder {
         Path file = vm.disks().get(disk.device());
         if (vm.excluded().contains(disk.device())) {
           disk.remove();
-          change(Kind.DROPPED, "disk " + disk.device(), "excluded");
+          change(DROPPED, "disk " + disk.device(), "excluded");
         } else if (file != null && disk.served().isPresent()) {
           // Its settings are in the metadata, which the allow-list drops.
           disk.giveBack(file);
@@ -119,9 +128,9 @@ final class DomainBuilder {
         String item = "disk " + disk.device() + sourceOf(disk.device());
         if (!drive) {
           disk.element().getParentNode().removeChild(disk.element());
-          change(Kind.DROPPED, item, "not in the snapshot");
+          change(DROPPED, item, "not in the snapshot");
         } else if (!sourceOf(disk.device()).isEmpty()) {
-          change(Kind.DROPPED, item, "not in the snapshot; the drive is empty");
+          change(DROPPED, item, "not in the snapshot; the drive is empty");
         }
       }
     }
@@ -134,7 +143,7 @@ final class DomainBuilder {
       for (String part : List.of("seclabel", "encryption")) {
         if (!Xml.descendants(disk, "source", part).isEmpty()) {
           change(
-              Kind.DROPPED,
+              DROPPED,
               "disk " + new DefinedDisk(disk).device() + ": " + part,
               "it belongs to the original's file");
         }
@@ -177,7 +186,7 @@ final class DomainBuilder {
   /// For a domain beside its original, whose addresses it must not use.
   void renewAddresses(String reason) {
     removeAddresses();
-    change(Kind.CHANGED, "UUID and MAC addresses", "new, because " + reason);
+    change(CHANGED, "UUID and MAC addresses", "new, because " + reason);
   }
 
   /// A copy inherits the snapshots of its original. If the stored definition is of another domain
@@ -211,43 +220,72 @@ final class DomainBuilder {
   }
 
   /// @param target the file for the domain's UEFI variables. It keeps its contents if none were
-  ///   saved
-  void firmware(List<FirmwareDescriptor> installed, Path target) throws IOException {
-    Optional<VmFile> saved = unplaced.stream().filter(f -> f.name().equals(VARIABLES)).findFirst();
+  ///   saved. If the format changes, so does its extension
+  /// @param qcow2 false if this host's libvirt would open qcow2 variables as a raw file
+  void firmware(List<FirmwareDescriptor> installed, Path target, boolean qcow2) throws IOException {
+    Optional<VmFile> saved =
+        unplaced.stream().filter(file -> Kind.UEFI.includes(file.name())).findFirst();
     Path variables =
         saved.map(VmFile::file).orElse(vm.replace() && Files.exists(target) ? target : null);
-    boolean usable =
-        vm.trusted()
-            ? !Xml.descendants(original, "os", "nvram").isEmpty()
-            : new Firmware(installed, changes).choose(original, built.root(), variables);
-    if (!usable) {
+    Firmware firmware =
+        new Firmware(
+            installed.stream().filter(each -> qcow2 || each.format().equals("raw")).toList(),
+            changes);
+    if (variables == null && DefinedFiles.hasVariables(original)) {
+      lacks(Kind.UEFI, "the firmware's defaults");
+    }
+    if (!(vm.trusted()
+        ? firmware.keep(built.root(), variables)
+        : firmware.choose(original, built.root(), variables))) {
       return;
     }
-    for (Element nvram : Xml.descendants(built.root(), "os", "nvram")) {
-      nvram.removeAttribute("type");
-      nvram.setTextContent(target.toString());
+    Element nvram = Xml.descendants(built.root(), "os", "nvram").getFirst();
+    if (!qcow2) {
+      nvram.removeAttribute("format");
     }
-    saved.ifPresent(file -> place(file, target));
+    boolean asQcow2 = nvram.getAttribute("format").equals("qcow2");
+    boolean converted = VariablesFile.isQcow2(target) != asQcow2;
+    Path file =
+        converted
+            ? Path.of(target.toString().replaceFirst("\\.(fd|qcow2)$", asQcow2 ? ".qcow2" : ".fd"))
+            : target;
+    nvram.removeAttribute("type");
+    nvram.setTextContent(file.toString());
+    saved.ifPresent(unplaced::remove);
+    if (variables != null && (saved.isPresent() || converted)) {
+      copies.put(file, new Copy(variables, asQcow2));
+    }
   }
 
   void tpm(StateFolders folders, String uuid) {
-    for (Element backend : Xml.descendants(built.root(), "devices", "tpm", "backend")) {
-      if (backend.getAttribute("type").equals("emulator")) {
-        Path folder = folders.tpm(uuid, backend.getAttribute("version"));
-        for (VmFile file : List.copyOf(unplaced)) {
-          Matcher name = TPM_FILE.matcher(file.name());
-          if (name.matches()) {
-            Xml.remove(backend, "source");
-            place(file, folder.resolve(name.group(1)));
-          }
-        }
+    for (Element backend : DefinedFiles.emulatedTpms(built.root())) {
+      Path folder = folders.tpm(uuid, backend.getAttribute("version"));
+      if (unplaced.stream().noneMatch(file -> Kind.TPM.includes(file.name()))) {
+        lacks(Kind.TPM, "an empty TPM");
+      }
+      for (VmFile file : List.copyOf(unplaced)) {
+        boolean single = file.name().equals(FirmwareStore.TPM_FILE);
+        new FirmwareStore(Kind.TPM, single ? folder.resolve("state") : folder, !single)
+            .placeOf(file.name())
+            .ifPresent(target -> {
+              Xml.remove(backend, "source");
+              if (single) {
+                Element source = Xml.add(backend, "source");
+                source.setAttribute("type", "file");
+                source.setAttribute("path", target.toString());
+              }
+              unplaced.remove(file);
+              copies.put(target, new Copy(file.file(), false));
+            });
       }
     }
   }
 
-  private void place(VmFile saved, Path target) {
-    unplaced.remove(saved);
-    copies.put(target, saved.file());
+  /// A domain that is redefined keeps its own state, or gets it in a later step.
+  private void lacks(Kind kind, String instead) {
+    if (!vm.replace()) {
+      change(CHANGED, kind.label(), "not in the snapshot; " + instead + " instead");
+    }
   }
 
   /// The devices of these kinds in the new definition.
@@ -257,7 +295,7 @@ final class DomainBuilder {
         .toList();
   }
 
-  private void change(Kind kind, String item, String detail) {
+  private void change(VmCloneChange.Kind kind, String item, String detail) {
     changes.add(new VmCloneChange(kind, AllowList.printable(item), detail));
   }
 
@@ -266,7 +304,7 @@ final class DomainBuilder {
   }
 
   /// The saved files, by their destination.
-  Map<Path, Path> copies() {
+  Map<Path, Copy> copies() {
     return copies;
   }
 
@@ -275,7 +313,7 @@ final class DomainBuilder {
         unplaced.stream()
             .map(file ->
                 new VmCloneChange(
-                    Kind.DROPPED,
+                    DROPPED,
                     AllowList.printable(file.name()),
                     "no firmware or TPM on this host can use it"));
     return Stream.concat(changes.stream(), unused).distinct().toList();

@@ -111,7 +111,9 @@ final class DomainCopy {
             "Give the VM a read-only loader and a separate nvram file with virsh edit.");
       }
     }
-    Xml.children(os, "nvram").forEach(this::variables);
+    if (DefinedFiles.hasVariables(domain) && Xml.child(os, "varstore").isEmpty()) {
+      variables(os);
+    }
     for (Element store : Xml.children(os, "varstore")) {
       store.removeAttribute("path");
       edits.changed("UEFI variables", "reset to the firmware's defaults");
@@ -119,11 +121,16 @@ final class DomainCopy {
   }
 
   /// Without a path, libvirt creates a file from the firmware's template.
-  private void variables(Element nvram) {
+  private void variables(Element os) {
     Optional<VmFile> own =
         copy.files().stream().filter(file -> file.name().equals("uefi-vars")).findFirst();
-    nvram.removeAttribute("type");
-    nvram.setTextContent(own.map(file -> file.file().toString()).orElse(""));
+    if (own.isPresent() && Xml.child(os, "nvram").isEmpty()) {
+      Xml.add(os, "nvram");
+    }
+    for (Element nvram : Xml.children(os, "nvram")) {
+      nvram.removeAttribute("type");
+      nvram.setTextContent(own.map(file -> file.file().toString()).orElse(""));
+    }
     if (own.isEmpty()) {
       edits.changed("UEFI variables", "reset to the firmware's defaults");
     }

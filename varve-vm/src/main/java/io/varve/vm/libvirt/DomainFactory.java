@@ -3,7 +3,9 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
@@ -28,6 +30,9 @@ import org.w3c.dom.Element;
 final class DomainFactory implements VmFactory {
   private static final List<String> ERROR_POLICIES = List.of("error_policy", "rerror_policy");
 
+  /// The first version of libvirt that supports UEFI variables in qcow2.
+  private static final long QCOW2_VARIABLES = 9_002_000;
+
   /// Opens a connection to the daemon.
   interface Connector {
     LibvirtConnection open() throws VmException;
@@ -40,13 +45,11 @@ final class DomainFactory implements VmFactory {
   private final DomainAddress address;
   private final Daemon daemon;
   private final Connector connector;
-  private final StateFolders folders;
 
   DomainFactory(DomainAddress address, Daemon daemon, Connector connector) {
     this.address = address;
     this.daemon = daemon;
     this.connector = connector;
-    this.folders = StateFolders.of(address.uri());
   }
 
   @Override
@@ -159,7 +162,7 @@ final class DomainFactory implements VmFactory {
         action,
         connection -> {
           try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
-            call.run(new Domain(domain.name(), connection, domain));
+            call.run(new Domain(domain.name(), address.uri(), connection, domain));
             return true;
           }
         });
@@ -169,13 +172,19 @@ final class DomainFactory implements VmFactory {
   public BootTest.Result boot(NewVm vm, BootTest test) throws IOException {
     DomainBuilder builder = new DomainBuilder(vm);
     builder.identify(address.domain(), test.uuid().toString());
-    builder.firmware(FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS), test.variables());
-    builder.tpm(folders, test.uuid().toString());
-    TestBoot.isolate(builder, test);
-    requirePlaces(builder, true);
     try (LibvirtConnection connection = connector.open()) {
+      StateFolders folders = daemon.answer(() -> StateFolders.of(address.uri(), connection));
+      builder.firmware(
+          FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
+          test.variables(),
+          daemon.answer(connection::libraryVersion) >= QCOW2_VARIABLES);
+      builder.tpm(folders, test.uuid().toString());
+      TestBoot.isolate(builder, test);
+      requirePlaces(builder, folders, true);
       install(builder);
-      handOver(connection, builder, vm, test);
+      if (!folders.equals(StateFolders.SYSTEM)) {
+        handOver(connection, builder, vm, test);
+      }
       return new TestBoot(connection, daemon, test).run(builder);
     } catch (LibvirtException e) {
       throw refusal("test", e);
@@ -186,9 +195,6 @@ final class DomainFactory implements VmFactory {
   private void handOver(
       LibvirtConnection connection, DomainBuilder builder, NewVm vm, BootTest test)
       throws IOException, LibvirtException {
-    if (folders.equals(StateFolders.SYSTEM)) {
-      return;
-    }
     Optional<QemuUser> user =
         QemuUser.of(builder.definition(), daemon.answer(connection::capabilities), address.uri());
     for (Path file :
@@ -202,8 +208,8 @@ final class DomainFactory implements VmFactory {
 
   private void install(DomainBuilder builder) throws VmException {
     try {
-      for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
-        StateFolders.install(copy.getValue(), copy.getKey());
+      for (Map.Entry<Path, DomainBuilder.Copy> copy : builder.copies().entrySet()) {
+        StateFolders.install(copy.getValue().content(), copy.getKey());
       }
     } catch (IOException e) {
       throw noAccess(e);
@@ -244,21 +250,26 @@ final class DomainFactory implements VmFactory {
     String uuid =
         existing.isPresent() ? existing.get().uuid() : freeUuid(connection, builder, vm.identity());
     builder.identify(name, uuid);
+    StateFolders folders = StateFolders.of(address.uri(), connection);
+    List<FirmwareStore> own =
+        existing.isEmpty()
+            ? List.of()
+            : DefinedFiles.stores(existing.get().definition().root(), () -> folders);
     builder.firmware(
-        vm.trusted() ? List.of() : FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
-        existing.stream()
-            .flatMap(domain -> domain.definition().files().stream())
-            .filter(file -> file.name().equals("uefi-vars"))
+        FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
+        DefinedFiles.in(own).stream()
+            .filter(file -> file.name().equals(FirmwareStore.VARIABLES))
             .map(VmFile::file)
             .findFirst()
-            .orElse(folders.nvram().resolve(name + "_VARS.fd")));
+            .orElse(folders.variables(name)),
+        connection.libraryVersion() >= QCOW2_VARIABLES);
     builder.tpm(folders, uuid);
     if (!builder.copies().isEmpty() && existing.filter(Existing::running).isPresent()) {
       throw new VmException(
           "domain '" + name + "' is using its UEFI variables or TPM state",
           "Shut it down first: " + address.virsh("shutdown"));
     }
-    requirePlaces(builder, existing.isPresent());
+    requirePlaces(builder, folders, existing.isPresent());
     return builder;
   }
 
@@ -282,16 +293,17 @@ final class DomainFactory implements VmFactory {
   }
 
   /// @param own true if files that are already there belong to the domain that is redefined
-  private void requirePlaces(DomainBuilder builder, boolean own) throws IOException {
+  private void requirePlaces(DomainBuilder builder, StateFolders folders, boolean own)
+      throws IOException {
     if (!builder.copies().isEmpty() && !folders.exist()) {
       throw new VmException(
           "libvirt's directory " + folders.nvram().resolveSibling("") + " does not exist",
-          "Run Varve as the user of this libvirt daemon, with the same XDG_CONFIG_HOME.");
+          "Run Varve as the user of this libvirt daemon.");
     }
-    for (Map.Entry<Path, Path> copy : builder.copies().entrySet()) {
+    for (Map.Entry<Path, DomainBuilder.Copy> copy : builder.copies().entrySet()) {
       if (!own
           && Files.exists(copy.getKey())
-          && Files.mismatch(copy.getKey(), copy.getValue()) >= 0) {
+          && !VariablesFile.isSame(copy.getKey(), copy.getValue().saved())) {
         throw new VmException(
             copy.getKey() + " already exists, with other contents",
             "Move it away if no domain uses it, and run the command again.");

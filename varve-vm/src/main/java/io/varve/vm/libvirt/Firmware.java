@@ -3,9 +3,9 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneChange.Kind;
+import io.varve.engine.vm.VariablesFile;
+import io.varve.image.ImageException;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,9 +21,6 @@ import org.w3c.dom.Element;
 /// @param installed in order of preference
 /// @param changes receives what differs from the definition
 record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes) {
-  private static final int QCOW2_MAGIC = 0x514649fb;
-  private static final long EXTERNAL_DATA_FILE = 4;
-
   /// Adds the firmware of `original` to `domain`, without the path of its variables.
   ///
   /// @param variables the UEFI variables that the domain should get, if any
@@ -43,24 +40,13 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
     }
     Element os = Xml.child(domain, "os").orElseGet(() -> Xml.add(domain, "os"));
     Optional<Boolean> secure = secureBoot(before.orElseThrow());
-    List<FirmwareDescriptor> candidates =
-        new ArrayList<>(
-            installed.stream().filter(each -> each.code().toString().equals(path)).toList());
-    if (variables != null) {
-      Element type = Xml.child(os, "type").orElse(os);
-      installed.stream()
-          .filter(each -> each.supports(type.getAttribute("arch"), type.getAttribute("machine")))
-          .filter(each -> secure.orElse(each.secure()) == each.secure())
-          .forEach(candidates::add);
-    }
-    for (FirmwareDescriptor firmware : candidates) {
-      if (variables == null || fits(variables, firmware)) {
-        if (!path.isEmpty() && !firmware.code().toString().equals(path)) {
-          changed("loader " + path, firmware.code() + " instead");
-        }
-        use(firmware, os, domain);
-        return true;
+    Optional<FirmwareDescriptor> firmware = select(before.orElseThrow(), variables);
+    if (firmware.isPresent()) {
+      if (!path.isEmpty() && !firmware.get().code().toString().equals(path)) {
+        changed("loader " + path, firmware.get().code() + " instead");
       }
+      use(firmware.get(), os, domain);
+      return true;
     }
     os.setAttribute("firmware", "efi");
     secure.ifPresent(on -> {
@@ -72,6 +58,49 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
       changed("loader " + path, "libvirt chooses the firmware");
     }
     return false;
+  }
+
+  /// The firmware that `os` names if it can use the variables, or else another one that can.
+  Optional<FirmwareDescriptor> select(Element os, @Nullable Path variables) throws IOException {
+    String path = Xml.child(os, "loader").map(each -> each.getTextContent().strip()).orElse("");
+    List<FirmwareDescriptor> candidates =
+        new ArrayList<>(
+            installed.stream().filter(each -> each.code().toString().equals(path)).toList());
+    if (variables == null) {
+      return candidates.stream().findFirst();
+    }
+    Element type = Xml.child(os, "type").orElse(os);
+    Optional<Boolean> secure = secureBoot(os);
+    installed.stream()
+        .filter(each -> each.supports(type.getAttribute("arch"), type.getAttribute("machine")))
+        .filter(each -> secure.orElse(each.secure()) == each.secure())
+        .forEach(candidates::add);
+    for (FirmwareDescriptor firmware : candidates) {
+      if (fits(variables, firmware)) {
+        return Optional.of(firmware);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// Makes a trusted definition name the format of its variables if it leaves the firmware to
+  /// libvirt, which could otherwise select one that expects the other format.
+  ///
+  /// @return true if the firmware can use a file of variables
+  boolean keep(Element domain, @Nullable Path variables) throws IOException {
+    if (!DefinedFiles.hasVariables(domain)) {
+      return false;
+    }
+    Element os = Xml.child(domain, "os").orElseThrow();
+    if (variables != null
+        && Xml.children(os, "loader").stream().allMatch(each -> each.getTextContent().isBlank())) {
+      Element nvram = Xml.child(os, "nvram").orElseGet(() -> Xml.add(os, "nvram"));
+      if (!nvram.hasAttribute("format")) {
+        nvram.setAttribute(
+            "format", select(os, variables).map(FirmwareDescriptor::format).orElse("raw"));
+      }
+    }
+    return Xml.child(os, "nvram").isPresent();
   }
 
   /// Empty if the definition leaves it to libvirt.
@@ -87,22 +116,15 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
     return Stream.concat(feature, loader).findFirst().map("yes"::equals);
   }
 
-  /// The layout of raw variables depends on the build, which their size identifies. Variables in
-  /// qcow2 must not name another file, which QEMU would open.
+  /// The layout of the variables depends on the build, which their size identifies.
   private static boolean fits(Path variables, FirmwareDescriptor firmware) throws IOException {
-    if (!Files.exists(firmware.template())) {
+    try {
+      return Files.exists(firmware.template())
+          && VariablesFile.read(variables, false).length
+              == VariablesFile.read(firmware.template(), false).length;
+    } catch (ImageException _) {
+      // The caller reports that the variables are not used.
       return false;
-    }
-    if (firmware.format().equals("raw")) {
-      return Files.size(variables) == Files.size(firmware.template());
-    }
-    try (InputStream in = Files.newInputStream(variables)) {
-      ByteBuffer header = ByteBuffer.wrap(in.readNBytes(80));
-      return header.limit() == 80
-          && header.getInt(0) == QCOW2_MAGIC
-          && header.getInt(4) == 3
-          && header.getLong(8) == 0
-          && (header.getLong(72) & EXTERNAL_DATA_FILE) == 0;
     }
   }
 

@@ -47,7 +47,7 @@ public final class LibvirtLink implements VmLink {
     LibvirtConnection connection = open(daemon);
     try {
       LibvirtDomain domain = daemon.answer(() -> lookUp(connection, address));
-      return new LibvirtVm(new Domain(domain.name(), connection, domain), daemon);
+      return new LibvirtVm(new Domain(domain.name(), address.uri(), connection, domain), daemon);
     } catch (LibvirtException e) {
       connection.close();
       if (e.code() == LibvirtException.NO_DOMAIN) {

@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.GuestMigration;
@@ -467,7 +468,17 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public List<VmFile> files() throws VmException {
-    return answer(domain::now).files();
+    return DefinedFiles.in(firmware());
+  }
+
+  @Override
+  public List<FirmwareStore> firmware() throws VmException {
+    return answer(() -> domain.firmware(domain.ofGuest().root()));
+  }
+
+  @Override
+  public boolean hasRun() throws VmException {
+    return answer(() -> domain.calls().hasRun() || domain.calls().hasManagedSave());
   }
 
   @Override

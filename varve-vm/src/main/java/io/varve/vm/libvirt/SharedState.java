@@ -19,12 +19,13 @@ record SharedState(boolean nvram, boolean tpm) {
   static SharedState of(Domain domain) throws LibvirtException {
     Element own = stored(domain.calls());
     SharedState shared = new SharedState(false, false);
-    if (nvram(own).isEmpty() && tpm(own).isEmpty()) {
+    if (domain.firmware(own).isEmpty()) {
       return shared;
     }
+    StateFolders folders = StateFolders.of(domain.uri(), domain.connection());
     for (String uuid : domain.connection().domainUuids()) {
       try (LibvirtDomain each = domain.connection().domainByUuid(uuid)) {
-        shared = shared.or(between(own, stored(each)));
+        shared = shared.or(between(own, stored(each), folders));
       } catch (LibvirtException e) {
         // A domain that was undefined since the listing shares nothing.
         if (e.code() != LibvirtException.NO_DOMAIN) {
@@ -35,11 +36,12 @@ record SharedState(boolean nvram, boolean tpm) {
     return shared;
   }
 
-  static SharedState between(Element own, Element other) {
+  static SharedState between(Element own, Element other, StateFolders folders) {
     if (uuid(own).equals(uuid(other))) {
       return new SharedState(false, false);
     }
-    return new SharedState(overlap(nvram(own), nvram(other)), overlap(tpm(own), tpm(other)));
+    return new SharedState(
+        overlap(nvram(own, folders), nvram(other, folders)), overlap(tpm(own), tpm(other)));
   }
 
   private SharedState or(SharedState other) {
@@ -59,7 +61,12 @@ record SharedState(boolean nvram, boolean tpm) {
     return others.stream().anyMatch(other -> own.stream().anyMatch(other::startsWith));
   }
 
-  private static Set<Path> nvram(Element domain) {
+  private static Set<Path> nvram(Element domain, StateFolders folders) {
+    if (DefinedFiles.hasUnnamedVariables(domain)) {
+      return paths(
+          Xml.children(domain, "name").stream()
+              .map(name -> folders.variables(name.getTextContent()).toString()));
+    }
     return paths(
         Xml.descendants(domain, "os", "nvram").stream()
             .map(nvram ->

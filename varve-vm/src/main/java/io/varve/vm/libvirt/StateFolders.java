@@ -2,13 +2,19 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /// Where a libvirt daemon keeps the UEFI variables and the TPM state of its domains. Its API has no
 /// call to store either.
@@ -19,17 +25,42 @@ record StateFolders(Path nvram, Path swtpm) {
   static final StateFolders SYSTEM =
       new StateFolders(Path.of("/var/lib/libvirt/qemu/nvram"), Path.of("/var/lib/libvirt/swtpm"));
 
-  /// Those of the session daemon of the user who runs Varve.
-  static StateFolders session() {
+  private static final String PROBE =
+      "<domain"
+          + " type='qemu'><name>varve</name><memory>1024</memory><os><type>hvm</type></os></domain>";
+
+  private static final Pattern SESSION_KEY =
+      Pattern.compile("\"file\":\"(/[^\"]*)/lib/domain-[^/\"]*/master-key\\.aes\"");
+
+  /// By URI.
+  private static final Map<String, StateFolders> SESSIONS = new ConcurrentHashMap<>();
+
+  /// The directories of a session daemon depend on its environment, which may differ from Varve's.
+  /// They are beside the private files that it names in the command line of any domain.
+  static StateFolders of(String uri, LibvirtConnection connection) throws LibvirtException {
+    if (!uri.contains(":///session")) {
+      return SYSTEM;
+    }
+    StateFolders folders = SESSIONS.get(uri);
+    if (folders == null) {
+      Matcher key = SESSION_KEY.matcher(connection.commandLine(PROBE));
+      Path qemu = key.find() ? Path.of(key.group(1)) : ownSession();
+      folders = new StateFolders(qemu.resolve("nvram"), qemu.resolve("swtpm"));
+      SESSIONS.put(uri, folders);
+    }
+    return folders;
+  }
+
+  private static Path ownSession() {
     String home = Objects.requireNonNullElse(System.getenv("HOME"), "/");
     String settings =
         Objects.requireNonNullElse(System.getenv("XDG_CONFIG_HOME"), home + "/.config");
-    Path qemu = Path.of(settings, "libvirt", "qemu");
-    return new StateFolders(qemu.resolve("nvram"), qemu.resolve("swtpm"));
+    return Path.of(settings, "libvirt", "qemu");
   }
 
-  static StateFolders of(String uri) {
-    return uri.contains(":///session") ? session() : SYSTEM;
+  /// The raw UEFI variables of a domain whose definition names no file.
+  Path variables(String domain) {
+    return nvram.resolve(domain + "_VARS.fd");
   }
 
   /// @param version as in the definition
@@ -42,11 +73,11 @@ record StateFolders(Path nvram, Path swtpm) {
     return Files.isDirectory(nvram.resolveSibling(""));
   }
 
-  /// Copies a file atomically and durably. It gets the owner of its directory; a system daemon
+  /// Writes a file atomically and durably. It gets the owner of its directory; a system daemon
   /// changes that when it starts the domain.
-  static void install(Path saved, Path target) throws IOException {
+  static void install(byte[] content, Path target) throws IOException {
     createFolder(target.resolveSibling(""));
-    AtomicFile.of(target).preparedBy(StateFolders::inheritOwner).write(Files.readAllBytes(saved));
+    AtomicFile.of(target).preparedBy(StateFolders::inheritOwner).write(content);
   }
 
   private static void createFolder(Path folder) throws IOException {

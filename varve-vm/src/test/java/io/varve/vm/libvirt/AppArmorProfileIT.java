@@ -48,7 +48,7 @@ class AppArmorProfileIT {
     daemon.define(name, image("a"), image("b"));
     virsh("start --paused " + name);
     LibvirtConnection connection = LibvirtConnection.open(daemon.uri());
-    domain = new Domain(name, connection, connection.domain(name));
+    domain = new Domain(name, DomainAddress.SYSTEM, connection, connection.domain(name));
     profile = new AppArmorProfile(domain, Files.createFile(file("rules")));
   }
 

@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.io.IOException;
@@ -11,6 +12,8 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DefinedFilesTest {
   @TempDir Path folder;
@@ -27,7 +30,51 @@ class DefinedFilesTest {
         </domain>
         """
             .formatted(folder, variables);
-    return Definition.parse(domain).files();
+    return DefinedFiles.in(stores(domain));
+  }
+
+  private List<FirmwareStore> stores(String domain) throws LibvirtException {
+    return DefinedFiles.stores(
+        Definition.parse(domain).root(), () -> new StateFolders(folder, folder));
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          <os firmware='efi'/>                                                    | web_VARS.fd
+          <os firmware='efi'><loader secure='yes'/></os>                          | web_VARS.fd
+          <os firmware='efi'><nvram>/v</nvram></os>                               | /v
+          <os><loader type='pflash' readonly='yes'>/c</loader></os>               | web_VARS.fd
+          <os><loader type='pflash' readonly='yes'/><nvram template='/t'/></os>   | web_VARS.fd
+          <os><loader type='pflash' readonly='no'>/c</loader></os>                | /c
+          <os firmware='efi'><loader stateless='yes'/></os>                       |
+          <os firmware='efi'><loader type='rom'>/c</loader></os>                  |
+          <os firmware='bios'/>                                                   |
+          """)
+  void locatesTheVariablesHoweverTheyAreDefined(String os, String file) throws IOException {
+    assertThat(stores("<domain><name>web</name>" + os + "</domain>"))
+        .extracting(FirmwareStore::path)
+        .isEqualTo(file == null ? List.of() : List.of(folder.resolve(file)));
+  }
+
+  @Test
+  void variablesOnANetworkDiskHaveNoPath() throws IOException {
+    String nvram = "<nvram type='network'><source protocol='nbd' name='vars'/></nvram>";
+    assertThat(stores("<domain><os>" + nvram + "</os></domain>"))
+        .containsExactly(new FirmwareStore(FirmwareStore.Kind.UEFI, null, false));
+  }
+
+  @Test
+  void findsATpmStateInOneFile() throws IOException {
+    Path state = Files.createFile(folder.resolve("state"));
+    String tpm = "<tpm><backend type='emulator'><source type='file' path='%s'/></backend></tpm>";
+    assertThat(
+            DefinedFiles.in(
+                stores("<domain><devices>" + tpm.formatted(state) + "</devices></domain>")))
+        .containsExactly(new VmFile("tpm-file", state));
   }
 
   @Test

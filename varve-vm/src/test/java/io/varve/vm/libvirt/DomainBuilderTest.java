@@ -144,18 +144,18 @@ class DomainBuilderTest {
     for (String loader : List.of("/distribution/code", "/host/secret")) {
       DomainBuilder builder =
           build(UEFI.formatted(loader), "", false, new VmFile("uefi-vars", saved));
-      builder.firmware(installed, target);
+      builder.firmware(installed, target, true);
       assertThat(builder.definition().xml())
           .contains("/distribution/code", target.toString())
           .doesNotContain("/host");
-      assertThat(builder.copies()).isEqualTo(Map.of(target, saved));
+      assertThat(builder.copies()).isEqualTo(Map.of(target, new DomainBuilder.Copy(saved, false)));
       assertThat(builder.changes()).hasSize(loader.startsWith("/host") ? 1 : 0);
     }
 
     Files.write(saved, new byte[4]);
     DomainBuilder other =
         build(UEFI.formatted("/host/secret"), "", false, new VmFile("uefi-vars", saved));
-    other.firmware(installed, target);
+    other.firmware(installed, target, true);
     assertThat(other.definition().xml()).contains("firmware=\"efi\"").doesNotContain("/host");
     assertThat(other.changes()).extracting(VmCloneChange::item).contains("uefi-vars");
   }
@@ -172,7 +172,10 @@ class DomainBuilderTest {
             new VmFile("tpm-../escape", saved));
     builder.tpm(new StateFolders(folder, folder), UUID_TEXT);
     assertThat(builder.copies())
-        .isEqualTo(Map.of(folder.resolve(UUID_TEXT + "/tpm2/tpm2-00.permall"), saved));
+        .isEqualTo(
+            Map.of(
+                folder.resolve(UUID_TEXT + "/tpm2/tpm2-00.permall"),
+                new DomainBuilder.Copy(saved, false)));
     assertThat(builder.changes()).extracting(VmCloneChange::item).containsExactly("tpm-../escape");
   }
 

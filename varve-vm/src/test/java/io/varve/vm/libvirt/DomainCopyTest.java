@@ -204,11 +204,17 @@ class DomainCopyTest {
 
   @Test
   void stateThatAnotherDomainNamesIsShared() throws IOException {
-    assertThat(SharedState.between(state("1", "/a", "/t"), state("2", "/b", "/t/")))
+    assertThat(
+            SharedState.between(
+                state("1", "/a", "/t"), state("2", "/b", "/t/"), StateFolders.SYSTEM))
         .isEqualTo(new SharedState(false, true));
-    assertThat(SharedState.between(state("1", "/a", "/t"), state("2", "/a", "/t2")))
+    assertThat(
+            SharedState.between(
+                state("1", "/a", "/t"), state("2", "/a", "/t2"), StateFolders.SYSTEM))
         .isEqualTo(new SharedState(true, false));
-    assertThat(SharedState.between(state("1", "/a", "/t"), state("1", "/a", "/t")))
+    assertThat(
+            SharedState.between(
+                state("1", "/a", "/t"), state("1", "/a", "/t"), StateFolders.SYSTEM))
         .isEqualTo(new SharedState(false, false));
   }
 

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.Pause;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -187,6 +188,11 @@ final class ServedVm implements RunningVm {
   @Override
   public List<VmFile> files() throws VmException {
     return address == null ? List.of() : guest(address).files();
+  }
+
+  @Override
+  public List<FirmwareStore> firmware() throws VmException {
+    return address == null ? List.of() : guest(address).firmware();
   }
 
   @Override

@@ -5,15 +5,11 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.pool.Ownership;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -69,14 +65,8 @@ public final class ReturnFiles {
     for (Map.Entry<Path, Path> file : savedFiles.entrySet()) {
       Path target = file.getKey();
       Path copy = copyOf(target);
-      Files.copy(file.getValue(), copy, StandardCopyOption.REPLACE_EXISTING);
-      if (Files.exists(target)) {
-        Ownership.of(target).giveTo(copy);
-      }
-      try (FileChannel channel = FileChannel.open(copy, StandardOpenOption.READ)) {
-        channel.force(true);
-      }
-      Directories.flush(folderOf(target));
+      Files.deleteIfExists(copy);
+      StateFileCopy.create(file.getValue(), target, copy);
     }
   }
 
@@ -118,9 +108,5 @@ public final class ReturnFiles {
 
   private static Path copyOf(Path target) {
     return target.resolveSibling(target.getFileName() + COPY);
-  }
-
-  private static Path folderOf(Path file) {
-    return file.resolveSibling(".").normalize();
   }
 }

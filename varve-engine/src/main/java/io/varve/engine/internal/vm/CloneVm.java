@@ -27,6 +27,7 @@ import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
@@ -37,6 +38,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -396,8 +398,9 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   private void deleteCopies(List<Firmware> files) throws IOException {
     for (Firmware file : files) {
       if (Files.isRegularFile(file.own, LinkOption.NOFOLLOW_LINKS)) {
-        long differs = Files.mismatch(file.saved, file.own);
-        if (differs < 0 || differs == Files.size(file.own)) {
+        byte[] own = Files.readAllBytes(file.own);
+        int differs = Arrays.mismatch(VariablesFile.readFor(file.saved, file.original), own);
+        if (differs < 0 || differs == own.length) {
           step("delete-firmware");
           Files.delete(file.own);
         } else {

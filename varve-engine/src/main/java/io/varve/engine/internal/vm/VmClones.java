@@ -18,10 +18,10 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
 import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateFileCopy;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -41,9 +41,7 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
-import io.varve.image.storage.Directories;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -336,14 +334,7 @@ final class VmClones {
     List<VmFile> files = new ArrayList<>();
     for (CloneVm.Firmware file : firmware) {
       operation.step("firmware");
-      Files.copy(file.saved(), file.own());
-      if (Files.exists(file.original())) {
-        Ownership.of(file.original()).giveTo(file.own());
-      }
-      try (FileChannel copy = FileChannel.open(file.own())) {
-        copy.force(true);
-      }
-      Directories.flush(LayerFiles.folderOf(file.own()));
+      StateFileCopy.create(file.saved(), file.original(), file.own());
       files.add(new VmFile(CloneVm.FIRMWARE, file.own()));
     }
     return files;
