@@ -30,7 +30,10 @@ final class Recorder {
           "cluster",
           "host",
           "hook",
-          "token");
+          "token",
+          "replica",
+          "repo",
+          "backup");
 
   /// Options that change the structure of the output.
   private static final Set<String> KINDS = Set.of("--deleted", "--dry-run", "--instant", "--probe");

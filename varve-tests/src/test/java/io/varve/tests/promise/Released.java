@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.promise;
 
+import io.varve.testkit.Suite;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -34,14 +35,16 @@ final class Released {
     void writeTo(Path archive) throws IOException;
   }
 
-  /// The files `KIND-RELEASE.tar.gz`. Records that of `-Dvarve.release` first, unless it exists.
+  /// The files `KIND-RELEASE.tar.gz` that the [Suite] selects, or a newly recorded one for
+  /// `-Dvarve.release`.
   static List<Path> archives(String kind, Recording recording) throws IOException {
     String release = System.getProperty("varve.release", "");
     Path archive = file(kind + "-" + release + ".tar.gz");
     if (RECORDING && !release.isEmpty() && !Files.exists(archive)) {
       recording.writeTo(archive);
+      return List.of(archive);
     }
-    return files(kind + "-*.tar.gz");
+    return Suite.sample(files(kind + "-*.tar.gz").stream()).toList();
   }
 
   /// Fails if `facts` lack an entry of the listing or add a requirement to it. Other additions are

@@ -43,6 +43,7 @@ class ReleasedClusterIT {
       h2.run("cluster join " + token + " --address " + hosts.address(2));
       h1.run("cluster status");
       h1.run("vm migrate --list");
+      h1.run("host maintenance h2 --dry-run");
       h1.run("host maintenance h2");
       h1.run("host maintenance h2 --end");
       h1.run("host takeover h2 --dry-run");

@@ -71,7 +71,8 @@ class ReleasedHostIT {
       KilledMigration.run(folder.resolve("home"), stored.clock(Duration.ofHours(1)));
     }
     try (Host host = new Host(folder, stored.clock(Duration.ofHours(1)))) {
-      // Completes the interrupted snapshot.
+      // Recovers the interrupted snapshot. One of fefe6b93 or later is rolled back, because its
+      // guest never wrote to the new layer.
       host.ok("vm snapshot cut@after");
       assertReadsAsRecorded(host, stored.digests());
       assertThat(names(host, "vm list")).containsExactly("cut", "inside", "served", "shop", "web");

@@ -20,10 +20,14 @@ import org.junit.jupiter.api.io.TempDir;
 /// `http*.txt` that has none. It never changes a recorded response.
 @Tag("interop")
 class ReleasedHttpIT {
-  /// These succeed only with two libvirt daemons or three members. `operations.txt` pins their
-  /// requests and results.
+  /// These succeed only with a cluster of libvirt hosts, three members or Object Lock.
+  /// `operations.txt` pins their requests and results.
   private static final List<String> NOT_REPLAYED =
-      List.of("POST /api/v1/vms/shop/migrate", "POST /api/v1/hosts/h2/takeover");
+      List.of(
+          "POST /api/v1/vms/shop/migrate",
+          "POST /api/v1/hosts/h2/takeover",
+          "PUT /api/v1/vms/shop/settings",
+          "POST /api/v1/repositories/offsite/lock");
 
   @TempDir(factory = MemoryFolder.class)
   Path folder;

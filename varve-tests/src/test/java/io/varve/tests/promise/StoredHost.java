@@ -53,7 +53,6 @@ record StoredHost(Instant made, List<String> digests) {
       recordUpkeep(host);
       List<String> story = new ArrayList<>(List.of(Instant.now() + " " + folder, libvirt.uri()));
       states(host).forEach(state -> story.add(state + " " + digest(host, state)));
-      story.add("main/cut@half " + digest(host, "main/cut"));
       Files.write(folder.resolve("story"), story);
       host.startVm("cut", "main/cut");
       host.ok("vm add cut --qmp " + host.monitor("cut"));
