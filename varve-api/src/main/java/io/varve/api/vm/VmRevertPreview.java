@@ -2,7 +2,9 @@
 package io.varve.api.vm;
 
 import io.varve.api.Doc;
+import io.varve.api.Problem;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("What a revert of a VM would do.")
 public record VmRevertPreview(
@@ -17,5 +19,33 @@ public record VmRevertPreview(
     @Doc("How long discarded changes stay recoverable; 0 if they are lost.")
         long recoverableSeconds,
     @Doc("Memory that is copied with the guest paused.") long memoryPauseBytes,
-    @Doc("What `restoreDefinition` would drop or change.")
-        List<DefinitionChange> definitionChanges) {}
+    @Doc("What `restoreDefinition` would drop or change.") List<DefinitionChange> definitionChanges,
+    @Doc("True if changes since the last snapshot would be discarded.") boolean discardsChanges,
+    @Doc("The disks that would be reverted.") List<String> disks,
+    @Doc("The VM's other writable disks.") List<ExcludedDisk> excluded,
+    @Doc("The firmware state that the snapshot has, such as `uefi-vars`.") List<String> files,
+    @Doc("The error that the revert would return, if `effect` is `refused`.")
+        @Nullable Problem refusal) {
+  public VmRevertPreview(
+      String vm,
+      String snapshot,
+      VmRevertEffect effect,
+      boolean needsConfirmation,
+      long recoverableSeconds,
+      long memoryPauseBytes,
+      List<DefinitionChange> definitionChanges) {
+    this(
+        vm,
+        snapshot,
+        effect,
+        needsConfirmation,
+        recoverableSeconds,
+        memoryPauseBytes,
+        definitionChanges,
+        false,
+        List.of(),
+        List.of(),
+        List.of(),
+        null);
+  }
+}

@@ -2,6 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
+import io.varve.api.Problem;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.RevertVm;
@@ -127,9 +128,14 @@ final class VmSnapshots {
             + " which resets the guest, or --resume, which restores its memory; a VM with a managed"
             + " save is refused. In a pool of --kind external, a running guest is resumed from the"
             + " snapshot's memory, if it has any.",
+        "",
+        "The UEFI variables and the TPM state are reverted with the disks. --resume checks the"
+            + " definition before it stops the guest, and then sets the guest's clock through its"
+            + " agent.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
+        "  varve vm revert shop@before-upgrade --dry-run",
         "  varve vm revert shop@before-upgrade --keep-as broken",
         "  varve vm revert shop@monday --restart --yes",
       })
@@ -167,6 +173,11 @@ final class VmSnapshots {
         description = "queue the resulting merges for 'varve job run'")
     boolean background;
 
+    @Option(
+        names = {"-n", "--dry-run"},
+        description = "only show what would happen, or fail as the revert would")
+    boolean dryRun;
+
     @Override
     void run(Session session) throws Exception {
       Point point = Point.of(snapshot, name);
@@ -174,12 +185,64 @@ final class VmSnapshots {
       RevertVm request =
           new RevertVm(
               point.vm(), point.snapshot(), restart, keepAs, true, resume, definition, trust);
+      if (dryRun) {
+        preview(session, request);
+        return;
+      }
       if (!isConfirmed(session, request)) {
         return;
       }
       RevertedVm reverted = session.call(VmOperations.REVERT, request);
       session.answer(reverted, lines(session, reverted, point.snapshot()));
       JobText.finish(session, reverted.jobResults(), background);
+    }
+
+    private void preview(Session session, RevertVm request) {
+      VmRevertPreview preview = session.call(VmOperations.PREVIEW_REVERT, request);
+      Problem refusal = preview.refusal();
+      if (refusal != null) {
+        throw new ApiException(refusal);
+      }
+      VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
+      List<String> lines = new ArrayList<>();
+      lines.add(
+          "vm %s: would be reverted to @%s; %s"
+              .formatted(
+                  preview.vm(),
+                  preview.snapshot(),
+                  switch (preview.effect()) {
+                    case RESUME -> "the guest would resume";
+                    case RESTART -> "the guest would restart";
+                    case NONE -> "it would stay off";
+                    // An older server does not send the reason.
+                    case REFUSED ->
+                        throw new ApiException(
+                            Problem.of(
+                                409,
+                                "vm-refused",
+                                "the revert would be refused",
+                                "check the VM: varve vm show " + preview.vm()));
+                  }));
+      lines.add("  disks: " + String.join(", ", preview.disks()));
+      if (!preview.files().isEmpty()) {
+        lines.add("  firmware state: " + String.join(", ", preview.files()));
+      }
+      lines.addAll(VmText.excluded("not reverted", preview.excluded()));
+      lines.addAll(changes(preview.definitionChanges()));
+      if (keepAs != null) {
+        lines.add("  the current state would be kept as @" + keepAs);
+      } else if (preview.discardsChanges()) {
+        lines.add(
+            "  what was written since the last snapshot "
+                + RevertText.fate(preview.recoverableSeconds()));
+      }
+      session.answer(preview, lines);
+    }
+
+    private static List<String> changes(List<DefinitionChange> changes) {
+      return changes.stream()
+          .map(each -> "  %s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
+          .toList();
     }
 
     private boolean isConfirmed(Session session, RevertVm request) throws IOException {
@@ -240,10 +303,7 @@ final class VmSnapshots {
                     case NONE, REFUSED -> "";
                   }));
       lines.addAll(VmText.excluded("not reverted", vm.excluded()));
-      for (DefinitionChange change : reverted.definitionChanges()) {
-        lines.add(
-            "  %s %s: %s".formatted(Enums.word(change.kind()), change.item(), change.detail()));
-      }
+      lines.addAll(changes(reverted.definitionChanges()));
       if (vm.problem() != null) {
         lines.add("  warning: " + vm.problem());
       }

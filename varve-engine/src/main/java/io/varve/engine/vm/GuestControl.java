@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.time.InstantSource;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +69,13 @@ public interface GuestControl {
   /// @return false if some may still be frozen, and the call must be repeated
   default boolean thaw() throws VmException {
     throw notReached();
+  }
+
+  /// Sets the clock of a running guest through its agent, waiting half a minute at most.
+  ///
+  /// @throws VmException if the clock may be unchanged
+  default void setClock(InstantSource time) throws VmException {
+    throw new VmException("the VM has no guest agent", "");
   }
 
   private static VmException notReached() {

@@ -20,6 +20,9 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// @throws VmException also if this kind of VM can only be stopped and started
   void restartOn(List<NewLayer> layers) throws VmException;
 
+  /// Refuses what [#restartOn] would refuse for these disks, and changes nothing.
+  default void checkRestart(List<VmDisk> disks) throws VmException {}
+
   /// Completes an interrupted [#restartOn], but leaves a previously running VM paused until
   /// [#recover].
   default void standOn(List<NewLayer> layers) throws VmException {

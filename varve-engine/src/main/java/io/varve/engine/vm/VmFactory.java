@@ -29,6 +29,17 @@ public interface VmFactory {
   /// @throws VmException if [#define] would refuse
   List<VmCloneChange> preview(NewVm vm) throws VmException;
 
+  /// Checks that the VM can be started from saved memory. Changes nothing, and the VM may be
+  /// running.
+  ///
+  /// @param restored what [#define] stores before that start; null if the definition stays
+  /// @return a warning for each check that this host cannot run
+  /// @throws VmException with the difference if [RunningVm#goOn] would refuse
+  default List<String> checkResume(SavedMemory memory, @Nullable NewVm restored)
+      throws VmException {
+    return List.of();
+  }
+
   /// Copies the VM's files into place and stores its definition. If it is interrupted before the
   /// definition is stored, it can be repeated.
   ///

@@ -2,6 +2,8 @@
 package io.varve.engine.vm;
 
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmView;
 import java.util.List;
@@ -44,13 +46,20 @@ public interface VmRollbacks {
   record Outcome(VmView vm, Effect effect, List<VmCloneChange> changes) {}
 
   /// @param changes those that [#run] would make to the stored definition
-  record Preview(Effect effect, List<VmCloneChange> changes) {}
+  /// @param excluded the disks that would not be reverted
+  /// @param refusal what [#run] would throw, if the effect is [Effect#REFUSED]
+  record Preview(
+      Effect effect,
+      List<VmCloneChange> changes,
+      List<ExcludedDisk> excluded,
+      @Nullable VarveException refusal) {}
 
   /// Returns the VM as [io.varve.engine.Vms#show] does, but does not update its record.
   VmView inspect(String vm);
 
-  /// Plans a revert as [#run] does, and writes nothing. A refusal is thrown if the request is for
-  /// memory or a definition, and is [Effect#REFUSED] otherwise.
+  /// Plans and checks a revert as [#run] does, and changes nothing. It throws what that would
+  /// throw. The exception is a request without memory or a definition that the VM's state does not
+  /// allow, which is [Effect#REFUSED].
   ///
   /// @throws io.varve.engine.NotFoundException if the VM has no such snapshot
   Preview preview(String vm, String snapshot, Spec spec);

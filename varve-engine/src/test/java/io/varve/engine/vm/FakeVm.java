@@ -395,6 +395,23 @@ public final class FakeVm implements AutoCloseable {
     }
 
     @Override
+    public List<DiskReference> references() throws VmException {
+      if (!runs()) {
+        return RunningVm.super.references();
+      }
+      return defined.entrySet().stream()
+          .map(
+              disk -> new VmDisk(disk.getKey(), disk.getValue(), !readOnly.contains(disk.getKey())))
+          .map(disk -> new DiskReference(disk, false, List.of()))
+          .toList();
+    }
+
+    @Override
+    public StoredDevices storedDevices() {
+      return new StoredDevices(served(), List.of());
+    }
+
+    @Override
     public void powerOff() throws VmException {
       told.add("power off");
       try {

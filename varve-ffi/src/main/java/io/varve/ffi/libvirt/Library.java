@@ -56,6 +56,10 @@ import java.util.Optional;
 ///   char *xml, unsigned int flags)`, for [#free]
 /// @param restore `int virDomainRestoreFlags(virConnectPtr conn, const char *from, const char
 ///   *dxml, unsigned int flags)`
+/// @param defineSaveImage `int virDomainSaveImageDefineXML(virConnectPtr conn, const char *file,
+///   const char *dxml, unsigned int flags)`
+/// @param setTime `int virDomainSetTime(virDomainPtr dom, long long seconds, unsigned int nseconds,
+///   unsigned int flags)`
 /// @param freeDomain `int virDomainFree(virDomainPtr domain)`
 /// @param xml `char *virDomainGetXMLDesc(virDomainPtr domain, unsigned int flags)`, for [#free]
 /// @param state `int virDomainGetState(virDomainPtr domain, int *state, int *reason, unsigned int
@@ -141,6 +145,8 @@ record Library(
     MethodHandle capabilities,
     MethodHandle toNative,
     MethodHandle restore,
+    MethodHandle defineSaveImage,
+    MethodHandle setTime,
     MethodHandle freeDomain,
     MethodHandle xml,
     MethodHandle state,
@@ -221,6 +227,8 @@ record Library(
         returnsPointer(libvirt, "virConnectGetCapabilities", ADDRESS),
         returnsPointer(libvirt, "virConnectDomainXMLToNative", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainSaveImageDefineXML", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainSetTime", ADDRESS, JAVA_LONG, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),
         returnsPointer(libvirt, "virDomainGetXMLDesc", ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainGetState", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),

@@ -202,6 +202,16 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
+  /// Replaces the definition in a save image. libvirt refuses what [#restore] would refuse.
+  public void defineSaveImage(Path image, String xml) throws LibvirtException {
+    MemorySegment connection = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment file = arena.allocateFrom(image.toString());
+      MemorySegment text = arena.allocateFrom(xml);
+      library.number(() -> (int) library.defineSaveImage().invokeExact(connection, file, text, 0));
+    }
+  }
+
   private MemorySegment pointer() {
     if (pointer.address() == 0) {
       throw new IllegalStateException("the connection is closed");

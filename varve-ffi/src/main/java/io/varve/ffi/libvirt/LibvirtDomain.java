@@ -7,6 +7,7 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -429,6 +430,13 @@ public final class LibvirtDomain implements AutoCloseable {
   public int thaw() throws LibvirtException {
     MemorySegment domain = pointer();
     return library.number(() -> (int) library.thaw().invokeExact(domain, MemorySegment.NULL, 0, 0));
+  }
+
+  /// `virDomainSetTime`: sets the guest's clock through its agent.
+  public void setTime(Instant time) throws LibvirtException {
+    MemorySegment domain = pointer();
+    library.number(() ->
+        (int) library.setTime().invokeExact(domain, time.getEpochSecond(), time.getNano(), 0));
   }
 
   /// `virDomainGetFSInfo`: how many file systems the guest has mounted, as its agent counts them.

@@ -9,14 +9,17 @@ import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.OwnJobs;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.Stopwatch;
 import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.machine.VmResults;
@@ -25,6 +28,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /// One revert of a VM, or its preview.
 final class VmReverts {
@@ -58,16 +62,18 @@ final class VmReverts {
         .toList();
   }
 
-  /// A disk that lacks the snapshot is not reverted.
   BitmapWarnings bitmaps() {
-    List<String> excluded =
-        before.snapshots().stream()
-            .filter(snapshot -> snapshot.name().equals(request.snapshot()))
-            .flatMap(snapshot -> snapshot.excluded().stream())
-            .toList();
-    return BitmapWarnings.of(
-        "the revert invalidates",
-        disks.stream().filter(disk -> !excluded.contains(disk.address())).toList());
+    return BitmapWarnings.of("the revert invalidates", covered());
+  }
+
+  /// A disk that lacks the snapshot is not reverted.
+  private List<DiskView> covered() {
+    List<String> excluded = target().flatMap(snapshot -> snapshot.excluded().stream()).toList();
+    return disks.stream().filter(disk -> !excluded.contains(disk.address())).toList();
+  }
+
+  private Stream<VmSnapshotView> target() {
+    return before.snapshots().stream().filter(each -> each.name().equals(request.snapshot()));
   }
 
   private boolean hasMemory(VmView vm) {
@@ -91,6 +97,7 @@ final class VmReverts {
     boolean confirm =
         effect != VmRevertEffect.REFUSED
             && (VmResults.isActive(before) || discards || request.restoreDefinition());
+    VarveException refusal = plan.refusal();
     return new VmRevertPreview(
         before.name(),
         request.snapshot(),
@@ -98,7 +105,12 @@ final class VmReverts {
         confirm,
         state.recoverableFor().toSeconds(),
         pauseBytes,
-        VmResults.changes(plan.changes()));
+        VmResults.changes(plan.changes()),
+        discards || (request.keepAs() == null && VmResults.isActive(before)),
+        covered().stream().map(DiskView::address).toList(),
+        VmResults.excluded(plan.excluded()),
+        target().flatMap(each -> each.files().stream()).toList(),
+        refusal == null ? null : Problems.of(refusal));
   }
 
   RevertedVm run() {

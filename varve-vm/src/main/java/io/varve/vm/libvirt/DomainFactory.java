@@ -5,6 +5,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
@@ -69,6 +70,26 @@ final class DomainFactory implements VmFactory {
   @Override
   public List<VmCloneChange> preview(NewVm vm) throws VmException {
     return call("define", connection -> build(connection, vm).changes());
+  }
+
+  @Override
+  public List<String> checkResume(SavedMemory memory, @Nullable NewVm restored) throws VmException {
+    return call(
+        "resume",
+        connection -> {
+          try (LibvirtDomain calls = LibvirtLink.lookUp(connection, address)) {
+            Domain domain = new Domain(calls.name(), address.uri(), connection, calls);
+            Definition next =
+                restored == null
+                    ? new StoredDefinition(domain).read()
+                    : build(connection, restored).definition();
+            Optional<QemuUser> user =
+                StateFolders.of(address.uri(), connection).equals(StateFolders.SYSTEM)
+                    ? Optional.empty()
+                    : QemuUser.of(next, connection.capabilities(), address.uri());
+            return new MemoryStart(domain, memory).check(next, user.orElse(null));
+          }
+        });
   }
 
   @Override

@@ -128,7 +128,7 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
     }
   }
 
-  private static void use(FirmwareDescriptor firmware, Element os, Element domain) {
+  static void use(FirmwareDescriptor firmware, Element os, Element domain) {
     Element loader = Xml.add(os, "loader");
     loader.setAttribute("type", "pflash");
     loader.setAttribute("readonly", "yes");

@@ -10,6 +10,7 @@ import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
@@ -29,6 +30,7 @@ import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -189,6 +191,14 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public void checkRestart(List<VmDisk> disks) throws VmException {
+    answer(() -> {
+      Restart.requireDefined(domain);
+      return true;
+    });
+  }
+
+  @Override
   public void grow(VmDisk disk, long size) throws VmException {
     // For a raw disk, QEMU would change the length of the file.
     if (answer(domain::now)
@@ -299,6 +309,20 @@ final class LibvirtVm implements RunningVm {
     VmState state = state();
     return state == VmState.OFF
         || (state == VmState.RUNNING && new DomainFreeze(daemon.uri(), domain.name()).end());
+  }
+
+  @Override
+  public void setClock(InstantSource time) throws VmException {
+    Daemon.Call<Boolean> set =
+        () -> {
+          new GuestClock(domain, time).set();
+          return true;
+        };
+    try {
+      refused(() -> daemon.answer(set, GuestClock.LONGEST));
+    } catch (NoAnswerException e) {
+      throw new VmException("its guest agent does not answer", "", e);
+    }
   }
 
   private interface Order {

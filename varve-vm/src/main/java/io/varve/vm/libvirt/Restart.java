@@ -13,12 +13,16 @@ import java.util.List;
 /// The definition changes while the domain is off, so recovery can tell from the layers that it
 /// names how far this got.
 record Restart(Domain domain, List<NewLayer> layers) {
-  void run() throws VmException, LibvirtException {
+  static void requireDefined(Domain domain) throws VmException, LibvirtException {
     if (!domain.calls().persistent()) {
       throw new VmException(
           "libvirt has no stored definition of '" + domain.name() + "' to start it from",
           "Define it with virsh define, or shut it down and revert without --restart.");
     }
+  }
+
+  void run() throws VmException, LibvirtException {
+    requireDefined(domain);
     StoredDefinition stored = new StoredDefinition(domain);
     Definition running = domain.now();
     Definition old = stored.read();

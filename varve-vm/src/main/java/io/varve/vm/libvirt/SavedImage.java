@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.io.IOException;
@@ -12,12 +13,16 @@ import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The definition inside a libvirt save image. libvirt runs its `<emulator>` to parse it, even if
 /// the domain gets another definition, and an image may come from a replica or a shared pool.
 final class SavedImage {
+  private static final String MAGIC = "LibvirtQemudSave";
+  private static final int VERSION = 2;
+  private static final int PADDING = 64 << 10;
   private static final int HEADER = 92;
   private static final int LENGTH_AT = 20;
   private static final int MAX_LENGTH = 16 << 20;
@@ -30,7 +35,30 @@ final class SavedImage {
   static void requireKnownEmulator(Path image, Definition domain)
       throws VmException, LibvirtException {
     String xml = definition(image);
-    for (String emulator : xml == null ? List.<String>of() : emulators(Definition.parse(xml))) {
+    if (xml != null) {
+      requireKnownEmulator(xml, domain);
+    }
+  }
+
+  /// An image with the same definition and no memory, with space for another definition.
+  static byte[] withoutMemory(SavedMemory memory, Definition domain)
+      throws VmException, LibvirtException {
+    String xml = Objects.requireNonNullElse(definition(memory.file()), memory.definition());
+    requireKnownEmulator(xml, domain);
+    byte[] text = xml.getBytes(UTF_8);
+    int length = text.length + 2 * domain.xml().length() + PADDING;
+    return ByteBuffer.allocate(HEADER + length)
+        .order(ByteOrder.nativeOrder())
+        .put(MAGIC.getBytes(UTF_8))
+        .putInt(VERSION)
+        .putInt(length)
+        .put(HEADER, text)
+        .array();
+  }
+
+  private static void requireKnownEmulator(String xml, Definition domain)
+      throws VmException, LibvirtException {
+    for (String emulator : emulators(Definition.parse(xml))) {
       if (!emulators(domain).contains(emulator) && !INSTALLED.matcher(emulator).matches()) {
         throw new VmException(
             "the memory was saved by another emulator than the domain has: "

@@ -4,7 +4,6 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.BusyException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
@@ -30,13 +29,11 @@ import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
-import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
 import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmException;
@@ -134,17 +131,11 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     return true;
   }
 
-  /// Runs the checks that need I/O and so are not part of the plan, and returns the changes to the
-  /// stored definition.
+  /// Checks the memory and the definition that are to be restored, and returns the changes to that
+  /// definition.
   List<VmCloneChange> check(RevertPlan plan, String snapshot, Spec spec) throws IOException {
     Machine machine = plan.machine();
-    String keepAs = spec.keepAs();
-    if (keepAs != null) {
-      for (Resolver.Found disk : machine.found()) {
-        new FreeNames(context).require(disk, Names.check("snapshot", keepAs));
-      }
-    }
-    if (!spec.resume() && !spec.definition()) {
+    if (!plan.steps().contains(Step.RESUME) && !plan.steps().contains(Step.DEFINE)) {
       return List.of();
     }
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
@@ -159,13 +150,24 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         }
       }
     }
-    return spec.definition()
-        ? VmConnector.factory(machine.guestAddress())
-            .preview(newVm(state, coverage, spec.trusted(), List.of()))
-        : List.of();
+    VmFactory factory = VmConnector.factory(machine.guestAddress());
+    NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;
+    List<VmCloneChange> changes = restored == null ? List.of() : factory.preview(restored);
+    if (spec.resume()) {
+      factory
+          .checkResume(VmRevert.memory(machine.name(), state), restored)
+          .forEach(context.config().progress()::warning);
+    }
+    return changes;
   }
 
-  /// Returns warnings.
+  /// Reverts the VM once it is off.
+  interface OfflineRevert {
+    /// Returns a warning, or null.
+    @Nullable String run(@Nullable String keepAs) throws IOException;
+  }
+
+  /// Executes a plan that has been checked, and returns warnings.
   ///
   /// @param changes receives the changes to the stored definition
   List<String> run(
@@ -174,9 +176,9 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
       String snapshot,
       Spec spec,
       Vms vms,
+      OfflineRevert offline,
       Consumer<List<VmCloneChange>> changes)
       throws IOException {
-    check(plan, snapshot, spec);
     String vm = machine.name();
     Resolver.Found first = plan.machine().found().getFirst();
     boolean keeps = plan.steps().contains(Step.KEEP);
@@ -203,8 +205,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
                   case POWER_OFF -> () -> powerOff(plan.machine(), done);
                   case REVERT ->
                       () -> {
-                        VmRevertSpec off = new VmRevertSpec(keeps ? null : spec.keepAs(), false);
-                        String problem = vms.revert(vm, snapshot, off).problem();
+                        String problem = offline.run(keeps ? null : spec.keepAs());
                         // A restored definition places the files that the revert could not.
                         if (problem != null && !spec.definition()) {
                           warnings.add(problem);

@@ -159,7 +159,12 @@ public final class ComputeVmSnapshots {
   /// Reverts a VM to a snapshot that all its disks have. A running guest resumes from the
   /// snapshot's memory, or is restarted on request. Returns warnings.
   List<String> revert(
-      String vm, List<Resolver.Found> disks, String name, VmRevertSpec spec, boolean runs)
+      String vm,
+      List<Resolver.Found> disks,
+      String name,
+      VmRevertSpec spec,
+      boolean runs,
+      Consistency atRest)
       throws IOException {
     SavedInside saved = SavedInside.of(context, disks, name);
     List<String> warnings = new ArrayList<>();
@@ -178,7 +183,7 @@ public final class ComputeVmSnapshots {
       }
       if (spec.keepAs() != null) {
         warnings.addAll(
-            takeOffline(vm, disks, spec.keepAs(), Consistency.OFF, PendingRemark.NONE).troubles());
+            takeOffline(vm, disks, spec.keepAs(), atRest, PendingRemark.NONE).troubles());
       }
       revertInside.revert(disks, name, files);
       return warnings;

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -20,6 +21,7 @@ import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.snapshot.storage.RevertLive;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
@@ -27,6 +29,7 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.vm.SavedMemory;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -37,6 +40,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Reverts a VM: its disks, its other files and, if it was saved, its memory.
@@ -86,9 +90,15 @@ public final class VmRevert {
   /// Reverts the disks, under the locks of their families.
   ///
   /// @param runs the guest is restarted
+  /// @param atRest the consistency of the state that is kept if the VM is off
   /// @return warnings about what was not reverted or saved
   List<String> revert(
-      String vm, List<Resolver.Found> disks, String snapshot, VmRevertSpec spec, boolean runs)
+      String vm,
+      List<Resolver.Found> disks,
+      String snapshot,
+      VmRevertSpec spec,
+      boolean runs,
+      Consistency atRest)
       throws IOException {
     List<LayerRow> targets = new ArrayList<>();
     for (Resolver.Found disk : disks) {
@@ -130,7 +140,7 @@ public final class VmRevert {
               keepAs == null
                   ? null
                   : (id, journalArgs) ->
-                      stateCapture.beforeRevert(id, vm, disks, journalArgs, destinations));
+                      stateCapture.beforeRevert(id, vm, disks, journalArgs, destinations, atRest));
       revert.revertAll(disks, targets, keepAs, files);
     }
     preRevertSnapshots.endUnder(preRevertName, disks);
@@ -140,7 +150,7 @@ public final class VmRevert {
     return warnings;
   }
 
-  /// Refuses a reset by the server if the VM's state files have changed since the snapshot.
+  /// Refuses a reset if the VM's state files have changed since the snapshot.
   void requireSameFiles(String vm, List<Resolver.Found> disks, String snapshot) throws IOException {
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
     if (state != null && !state.files().isEmpty()) {
@@ -164,20 +174,41 @@ public final class VmRevert {
     machine.requireForMemory("Start the VM normally: the guest boots from the snapshot.");
     // The server needs the locks to open the disks for a new QEMU.
     boolean unlocked = startsServed(vm);
-    SavedMemory saved =
+    SavedVmState saved =
         operations.onDisks(
             machine.addresses(),
             found -> {
               machines.requireUnchanged(machine);
-              SavedMemory memory = memory(vm, found);
+              SavedVmState state = currentState(machine, found);
               if (!unlocked) {
-                load(vm, memory);
+                load(vm, memory(vm, state));
               }
-              return memory;
+              return state;
             });
     if (unlocked) {
-      load(vm, saved);
+      load(vm, memory(vm, saved));
     }
+    setClock(vm);
+  }
+
+  /// A resumed guest continues at the time of its snapshot. Warns if its agent cannot correct that.
+  void setClock(String vm) throws IOException {
+    String reason = "the VM is paused";
+    try (Runner guest = connector.connectGuest(vm)) {
+      if (guest.vm().state() == VmState.RUNNING) {
+        guest.vm().setClock(context.config().clock());
+        return;
+      }
+    } catch (VmException e) {
+      reason = e.getMessage();
+    }
+    context
+        .config()
+        .progress()
+        .warning(
+            ("the clock of VM '%s' is behind, at the time of the snapshot, and could not be set:"
+                    + " %s. Set it in the guest.")
+                .formatted(vm, reason));
   }
 
   private boolean startsServed(String vm) throws IOException {
@@ -189,7 +220,10 @@ public final class VmRevert {
     }
   }
 
-  private SavedMemory memory(String vm, List<Resolver.Found> disks) throws IOException {
+  /// The state of the snapshot that all disks equal.
+  private SavedVmState currentState(Machine machine, List<Resolver.Found> disks)
+      throws IOException {
+    String vm = machine.name();
     String snapshot = null;
     VmSnapshots.Coverage coverage = null;
     for (Resolver.Found disk : disks) {
@@ -216,23 +250,55 @@ public final class VmRevert {
       }
     }
     SavedVmState state = coverage == null ? null : coverage.state();
-
-    Path memory = state == null ? null : state.memory();
-    if (state == null || memory == null) {
+    if (state == null || state.memory() == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "no memory was saved with " + vm + "@" + snapshot,
           "Start the VM normally: the guest boots from the snapshot.");
     }
+    requireSameDevices(vm, state, machine.disks());
+    return state;
+  }
+
+  /// No hypervisor notices that two disks have changed places, and the guest would write the cached
+  /// blocks of one to the other.
+  static void requireSameDevices(String vm, SavedVmState state, List<MachineDisk> disks) {
+    for (StateRecord.Member member : state.record().disks()) {
+      List<MachineDisk> own =
+          disks.stream()
+              .filter(disk -> disk.id().equals(member.disk()) && !disk.device().isEmpty())
+              .toList();
+      if (!member.device().isEmpty()
+          && !own.isEmpty()
+          && own.stream().noneMatch(disk -> disk.device().equals(member.device()))) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '%s' has %s as %s, and had it as %s when its memory was saved"
+                .formatted(
+                    vm, own.getFirst().found().address(), own.getFirst().device(), member.device()),
+            "Attach it as %s again, or boot the guest without its memory."
+                .formatted(member.device()));
+      }
+    }
+  }
+
+  static SavedMemory memory(String vm, SavedVmState state) throws IOException {
+    Path memory = state.memory();
     String definition = state.definition();
     String program = state.record().program();
-    if (definition == null || program == null) {
+    if (memory == null || definition == null || program == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the snapshot lacks the definition of VM '" + vm + "', which its memory requires",
           "Start the VM normally: the guest boots from the snapshot.");
     }
-    return new SavedMemory(memory, program, definition);
+    return new SavedMemory(
+        memory,
+        program,
+        definition,
+        state.record().disks().stream()
+            .map(StateRecord.Member::device)
+            .collect(Collectors.toSet()));
   }
 
   private void load(String vm, SavedMemory memory) throws IOException {
@@ -254,8 +320,10 @@ public final class VmRevert {
     if (parent == null) {
       return null;
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(disk.site().file(active))) {
-      if (FileFacts.holdsAnything(layer)) {
+    LayerRow frozen = context.read(tx -> Layers.require(tx, parent));
+    try (Qcow2Layer layer = LayerFiles.openToLook(disk.site().file(active));
+        Qcow2Layer snapshot = LayerFiles.openToLook(disk.site().file(frozen))) {
+      if (layer.size() != snapshot.size() || FileFacts.holdsAnything(layer)) {
         return null;
       }
     }

@@ -11,12 +11,13 @@ import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
+import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
@@ -63,22 +64,43 @@ record VmRollbacksImpl(
 
   @Override
   public Preview preview(String vm, String snapshot, Spec spec) {
+    requireName(spec);
     return Problems.guard(() -> {
-      RevertPlan plan = plan(disks.look(vm), snapshot, spec);
+      Machine machine = disks.look(vm);
+      RevertPlan plan = plan(machine, snapshot, spec);
       if (spec.resume() || spec.definition()) {
         plan.requireAllowed();
       }
-      return new Preview(
-          plan.effect(), plan.steps().size() > 1 ? cold.check(plan, snapshot, spec) : List.of());
+      List<VmCloneChange> changes = List.of();
+      if (plan.refusal() == null) {
+        // The revert first recovers that operation, so the present files say nothing about it.
+        if (EngineCall.unfinished(vm) == null) {
+          checks().require(machine, plan, snapshot, spec);
+        }
+        changes = cold.check(plan, snapshot, spec);
+      }
+      return new Preview(plan.effect(), changes, plan.machine().excluded(), plan.refusal());
     });
+  }
+
+  private static void requireName(Spec spec) {
+    String keepAs = spec.keepAs();
+    if (keepAs != null) {
+      Names.check("snapshot", keepAs);
+    }
+  }
+
+  private RevertChecks checks() {
+    return new RevertChecks(context, operations, connector, snapshots, storage);
   }
 
   private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
     boolean external = ComputeVmSnapshots.isFor(machine.name(), machine.found());
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
-    SavedVmState state = spec.resume() || spec.definition() ? coverage.state() : null;
-    String definition = state == null ? null : state.definition();
-    boolean memory = state != null && state.memory() != null;
+    SavedVmState state = coverage.state();
+    boolean restores = spec.resume() || spec.definition();
+    String definition = state != null && restores ? state.definition() : null;
+    boolean memory = state != null && restores && state.memory() != null;
     if (external && machine.runs() && !spec.restart()) {
       memory = SavedInside.of(context, coverage.disks(), snapshot).memoryBytes() > 0;
     }
@@ -92,7 +114,8 @@ record VmRollbacksImpl(
                 .toList(),
             coverage.detached(),
             memory,
-            definition != null);
+            definition != null,
+            state != null && !state.files().isEmpty());
     return RevertPlan.of(machine, target, spec);
   }
 
@@ -104,14 +127,18 @@ record VmRollbacksImpl(
 
   @Override
   public Outcome run(String vm, String snapshot, Spec spec) {
-    String keepAs = spec.keepAs();
-    if (keepAs != null) {
-      Names.check("snapshot", keepAs);
-    }
+    requireName(spec);
+    return run(vm, snapshot, spec, Consistency.OFF);
+  }
+
+  /// @param atRest the consistency of the disks if the VM is off
+  private Outcome run(String vm, String snapshot, Spec spec, Consistency atRest) {
     return Problems.guard(() -> {
       Machine machine = disks.of(vm);
       RevertPlan plan = plan(machine, snapshot, spec);
       plan.requireAllowed();
+      checks().require(machine, plan, snapshot, spec);
+      cold.check(plan, snapshot, spec);
       if (!machine.runs()
           && new NextStartGuard(context, connector).isSavedToFile(vm, machine.found())) {
         context
@@ -122,10 +149,17 @@ record VmRollbacksImpl(
                     .formatted(vm));
       }
       List<VmCloneChange> changes = new ArrayList<>();
+      Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
+      ColdRevert.OfflineRevert offline =
+          keepAs ->
+              run(vm, snapshot, new Spec(keepAs, false, false, false, false), stopped)
+                  .vm()
+                  .problem();
+      VmRevertSpec single = new VmRevertSpec(spec.keepAs(), spec.restart());
       List<String> warnings =
           plan.steps().size() > 1
-              ? cold.run(machine, plan, snapshot, spec, vms, changes::addAll)
-              : runSingleStep(machine, plan, snapshot, new VmRevertSpec(keepAs, spec.restart()));
+              ? cold.run(machine, plan, snapshot, spec, vms, offline, changes::addAll)
+              : runSingleStep(machine, plan, snapshot, single, atRest);
       Step step = plan.steps().getFirst();
       VmView view =
           views.view(connector.registry().require(vm)).withExcluded(plan.machine().excluded());
@@ -137,22 +171,19 @@ record VmRollbacksImpl(
       }
       // A guest whose memory could not be loaded is booted instead.
       boolean booted = step == Step.LOAD && view.problem() != null;
+      if (step == Step.LOAD && !booted) {
+        storage.setClock(vm);
+      }
       return new Outcome(view, booted ? Effect.RESTART : plan.effect(), changes);
     });
   }
 
   /// Each of these steps is atomic, and has its own recovery. Returns warnings.
   private List<String> runSingleStep(
-      Machine machine, RevertPlan plan, String snapshot, VmRevertSpec spec) throws IOException {
+      Machine machine, RevertPlan plan, String snapshot, VmRevertSpec spec, Consistency atRest)
+      throws IOException {
     String vm = machine.name();
-    List<Resolver.Found> covered = plan.machine().found();
-    for (Resolver.Found disk : covered) {
-      if (spec.keepAs() != null && disk.site().virtual()) {
-        FreeSpaceGuard.requireForLayer(context, disk.site());
-      }
-    }
     if (plan.steps().contains(Step.SERVER_RESET)) {
-      storage.requireSameFiles(vm, covered, snapshot);
       try (Runner server = connector.connect(vm)) {
         if (server.vm().revert(vm, snapshot, spec.keepAs())) {
           return List.of();
@@ -164,7 +195,8 @@ record VmRollbacksImpl(
         found -> {
           operations.requireNoGuest(found);
           disks.requireUnchanged(machine);
-          return revertLocked(vm, found, snapshot, spec, !plan.steps().contains(Step.REVERT));
+          return revertLocked(
+              vm, found, snapshot, spec, !plan.steps().contains(Step.REVERT), atRest);
         });
   }
 
@@ -175,15 +207,20 @@ record VmRollbacksImpl(
         found -> {
           // The guest may have changed its files before it was paused.
           storage.requireSameFiles(vm, found, snapshot);
-          return revertLocked(vm, found, snapshot, spec, false);
+          return revertLocked(vm, found, snapshot, spec, false, Consistency.CRASH);
         });
   }
 
   private List<String> revertLocked(
-      String vm, List<Resolver.Found> found, String snapshot, VmRevertSpec spec, boolean runs)
+      String vm,
+      List<Resolver.Found> found,
+      String snapshot,
+      VmRevertSpec spec,
+      boolean runs,
+      Consistency atRest)
       throws IOException {
     return ComputeVmSnapshots.isFor(vm, found)
-        ? compute.revert(vm, found, snapshot, spec, runs)
-        : storage.revert(vm, found, snapshot, spec, runs);
+        ? compute.revert(vm, found, snapshot, spec, runs, atRest)
+        : storage.revert(vm, found, snapshot, spec, runs, atRest);
   }
 }

@@ -125,8 +125,14 @@ public final class VmStateCapture {
   ///
   /// @param journalArgs the journal entry of each disk
   /// @param files the VM's other files, used if it has no stored definition
+  /// @param atRest the consistency of its disks if it is off
   void beforeRevert(
-      UUID id, String vm, List<Resolver.Found> disks, List<Args> journalArgs, List<VmFile> files)
+      UUID id,
+      String vm,
+      List<Resolver.Found> disks,
+      List<Args> journalArgs,
+      List<VmFile> files,
+      Consistency atRest)
       throws IOException {
     try (Runner runner = connectOrNull(vm)) {
       RunningVm known = runner == null ? null : runner.vm();
@@ -135,7 +141,7 @@ public final class VmStateCapture {
       long when = first.number("when");
       // The VM need not be off: the server closes and reverts disks while their guest is paused.
       boolean off = known == null || known.state() == VmState.OFF;
-      Consistency reached = off ? Consistency.OFF : Consistency.CRASH;
+      Consistency reached = off ? atRest : Consistency.CRASH;
       StateRecord record =
           record(id, vm, first.text("keep"), when, reached, known, disks, snapshots);
       begin(record, disks, known).seal(reached, known == null ? () -> files : known::files);

@@ -30,7 +30,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 ///
 /// - `served`, `mixed`: a server writes both disks, or only `b`;
 /// - `added`: `b` is newer than the snapshot; `omitted`: only its definition has `b`;
-/// - `detached`: the snapshot has a third disk; `unmanaged`: the VM writes to one in no pool.
+/// - `detached`: the snapshot has a third disk; `unmanaged`: the VM writes to one in no pool;
+/// - `uefi`: the snapshot has firmware state.
 class RevertPlanTest {
   @ParameterizedTest(name = "{0}: {1}")
   @CsvSource(
@@ -44,6 +45,10 @@ class RevertPlanTest {
           running            | restart                 | RESTART [SWITCH]
           added              | restart                 | RESTART [SWITCH]
           served             | restart                 | RESTART [SERVER_RESET]
+          uefi               | restart keep            | RESTART [POWER_OFF, REVERT, START]
+          uefi served        | restart                 | RESTART [POWER_OFF, REVERT, START]
+          uefi external      | restart                 | RESTART [POWER_OFF, REVERT, START]
+          uefi transient     | restart                 | RESTART [SWITCH]
           served added       | restart                 | RESTART [POWER_OFF, REVERT, START]
           mixed              | restart keep            | RESTART [KEEP, POWER_OFF, REVERT, START]
           mixed added        | restart                 | RESTART [SWITCH]
@@ -118,7 +123,8 @@ class RevertPlanTest {
             facts.contains("omitted") ? List.of(b) : List.of(),
             facts.contains("detached") ? List.of("p/c") : List.of(),
             !facts.contains("no-memory"),
-            !facts.contains("no-definition")),
+            !facts.contains("no-definition"),
+            facts.contains("uefi")),
         new Spec(
             options.contains("keep") ? "kept" : null,
             options.contains("resume"),

@@ -232,17 +232,31 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       return;
     }
     try (Qcow2Layer layer = LayerFiles.openActive(file, old.id())) {
-      int held = layer.info().snapshots();
-      if (held > 0) {
-        throw new RefusedException(
-            ProblemCode.HAS_COMPUTE_SNAPSHOTS,
-            "disk '"
-                + address
-                + "' holds "
-                + Count.of(held, "compute snapshot")
-                + ", which would be lost",
-            "Delete them first, or revert to one of them.");
+      requireNoComputeSnapshots(layer, address);
+    }
+  }
+
+  /// Refuses an active layer whose compute snapshots a revert would lose. It may be in use.
+  public static void requireNoComputeSnapshots(Path file, String address) throws IOException {
+    if (Files.exists(file) && !isDestroyed(file)) {
+      try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+        requireNoComputeSnapshots(layer, address);
       }
+    }
+  }
+
+  private static void requireNoComputeSnapshots(Qcow2Layer layer, String address)
+      throws IOException {
+    int held = layer.info().snapshots();
+    if (held > 0) {
+      throw new RefusedException(
+          ProblemCode.HAS_COMPUTE_SNAPSHOTS,
+          "disk '"
+              + address
+              + "' holds "
+              + Count.of(held, "compute snapshot")
+              + ", which would be lost",
+          "Delete them first, or revert to one of them.");
     }
   }
 

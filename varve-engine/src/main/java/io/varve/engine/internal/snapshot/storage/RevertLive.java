@@ -157,10 +157,17 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   public static void requireUsableSize(Runner runner, LiveDisk disk, long now, long then)
       throws IOException {
     if (now != then && !runner.vm().rereadsSize(disk.open())) {
+      requireSameSize(disk.found(), now, then);
+    }
+  }
+
+  /// For a guest that is reset, and keeps the size that its device had.
+  public static void requireSameSize(Resolver.Found disk, long now, long then) {
+    if (now != then) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
           "disk '%s' has %d bytes now and had %d at the snapshot, and its VM is running"
-              .formatted(disk.found().address(), now, then),
+              .formatted(disk.address(), now, then),
           "Shut the VM down, then revert it.");
     }
   }
