@@ -123,17 +123,24 @@ class ReplicationCliTest {
   }
 
   @Test
-  void aBareNameWarnsOnceItMeansTheReplica() {
+  void aBareNameDoesNotPassToTheReplica() {
     ok("disk send main/shop usb");
     assertThat(ok("disk path shop").err()).isEmpty();
     ok("disk rename main/shop web");
-    assertThat(ok("disk path shop").err()).contains("usb/shop", "replica");
+    assertBareNameIsRefused();
     ok("disk rename main/web shop");
     deleteOriginal();
-    assertThat(ok("disk path shop").err()).contains("usb/shop", "replica");
+    assertBareNameIsRefused();
     assertThat(ok("disk path usb/shop").err()).isEmpty();
     ok("disk send usb/shop main/back");
     assertThat(ok("disk path back").err()).isEmpty();
+  }
+
+  private void assertBareNameIsRefused() {
+    var path = varve.run("disk", "path", "shop");
+    assertThat(path.out()).isEmpty();
+    assertThat(path.err()).contains("usb/shop is only its replica");
+    assertThat(varve.run("snapshot", "create", "shop@x").err()).contains("only its replica");
   }
 
   @Test

@@ -39,15 +39,8 @@ final class Originals {
     if (pools.size() < 2) {
       return null;
     }
-    SourceId source;
-    try {
-      source =
-          context.read(tx -> ReplicaRow.of(tx, disk.disk())).map(ReplicaRow::source).orElse(null);
-    } catch (VarveException e) {
-      context.warn("could not check whether " + disk.address() + " is a replica", e);
-      return null;
-    }
-
+    SourceId source =
+        context.read(tx -> ReplicaRow.of(tx, disk.disk())).map(ReplicaRow::source).orElse(null);
     for (PoolRow pool : pools) {
       if (source != null && source.pool().equals(pool.id())) {
         DiskRow original = context.read(tx -> tx.disk(source.disk())).orElse(null);

@@ -43,8 +43,8 @@ public final class Resolver {
             + " DIR.");
   }
 
-  /// A short name that matches a disk and its replicas means the original. Warns if the original is
-  /// gone and the name now means a replica.
+  /// A short name that matches a disk and its replicas means the original. It does not pass to a
+  /// replica when the original is deleted or renamed, because a start script would then boot that.
   public Found disk(DiskAddress address) {
     String pool = address.pool();
     List<Found> named =
@@ -59,13 +59,12 @@ public final class Resolver {
         return found;
       }
       if (named.size() == 1) {
-        context
-            .config()
-            .progress()
-            .warning(
-                "'%s' now means the replica %s, because pool %s no longer has a disk of that name; write %2$s if you mean the replica"
-                    .formatted(address.disk(), found.address(), former));
-        return found;
+        throw new NotFoundException(
+            ProblemCode.DISK_NOT_FOUND,
+            "pool %s no longer has a disk '%s'; %s is only its replica"
+                .formatted(former, address.disk(), found.address()),
+            "Write %s if you mean the replica, or list the disks: varve disk list %s"
+                .formatted(found.address(), former));
       }
     }
     throw new InvalidRequestException(
