@@ -30,6 +30,7 @@ final class LibvirtNamespace {
         mkdir -p "$0/$each"
         mount -n --bind "$0/$each" /$each
       done
+      mkdir -p /run/lock
       # Debian's libvirtd needs its default account, which only libvirt-daemon-system creates.
       { cat /etc/passwd; echo libvirt-qemu:x:64055:64055::/:/bin/false; } >"$0/passwd"
       { cat /etc/group; echo libvirt-qemu:x:64055:; } >"$0/group"

@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param uuid of the temporary VM
 /// @param pattern to find on its serial console; null to wait for its guest agent
-/// @param console an empty file for the output of that console
 /// @param variables a free path for its UEFI variables
 /// @param started called once the VM has its files open, so that they can be unlinked
 /// @param waiting called before each wait for the guest; it throws to cancel the test
@@ -22,7 +21,6 @@ public record BootTest(
     UUID uuid,
     @Nullable Pattern pattern,
     Duration timeout,
-    Path console,
     Path variables,
     Closeable started,
     Runnable waiting) {

@@ -106,6 +106,12 @@ import java.util.Optional;
 /// @param parameter `int virTypedParamsGetInt(virTypedParameterPtr params, int nparams, const char
 ///   *name, int *value)`, which returns 0 where there is none of that name
 /// @param freeParameters `void virTypedParamsFree(virTypedParameterPtr params, int nparams)`
+/// @param newStream `virStreamPtr virStreamNew(virConnectPtr conn, unsigned int flags)`
+/// @param openConsole `int virDomainOpenConsole(virDomainPtr dom, const char *dev_name,
+///   virStreamPtr st, unsigned int flags)`
+/// @param receive `int virStreamRecv(virStreamPtr stream, char *data, size_t nbytes)`, which
+///   returns -2 if a non-blocking stream has no data
+/// @param freeStream `int virStreamFree(virStreamPtr stream)`
 /// @param blockCopy `int virDomainBlockCopy(virDomainPtr dom, const char *disk, const char
 ///   *destxml, virTypedParameterPtr params, int nparams, unsigned int flags)`
 /// @param blockJob `int virDomainGetBlockJobInfo(virDomainPtr dom, const char *disk,
@@ -178,6 +184,10 @@ record Library(
     MethodHandle job,
     MethodHandle parameter,
     MethodHandle freeParameters,
+    MethodHandle newStream,
+    MethodHandle openConsole,
+    MethodHandle receive,
+    MethodHandle freeStream,
     MethodHandle blockCopy,
     MethodHandle blockJob,
     MethodHandle endBlockJob,
@@ -260,6 +270,10 @@ record Library(
         returnsInt(libvirt, "virDomainGetJobStats", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virTypedParamsGetInt", ADDRESS, JAVA_INT, ADDRESS, ADDRESS),
         returnsNothing(libvirt, "virTypedParamsFree", ADDRESS, JAVA_INT),
+        returnsPointer(libvirt, "virStreamNew", ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainOpenConsole", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virStreamRecv", ADDRESS, ADDRESS, JAVA_LONG),
+        returnsInt(libvirt, "virStreamFree", ADDRESS),
         returnsInt(
             libvirt, "virDomainBlockCopy", ADDRESS, ADDRESS, ADDRESS, ADDRESS, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainGetBlockJobInfo", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),

@@ -17,6 +17,9 @@ public final class LibvirtConnection implements AutoCloseable {
   /// `VIR_DOMAIN_SAVE_RUNNING`
   private static final int RESTORE_RUNNING = 2;
 
+  /// `VIR_DOMAIN_START_PAUSED`
+  private static final int PAUSED = 1;
+
   /// `VIR_DOMAIN_START_AUTODESTROY`
   private static final int AUTODESTROY = 2;
 
@@ -174,7 +177,13 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
-  /// Starts a domain without storing its definition. libvirt destroys it when this connection ends.
+  /// `virDomainOpenConsole`. The console must be a pseudo-terminal.
+  public LibvirtConsole console(LibvirtDomain domain) throws LibvirtException {
+    return LibvirtConsole.open(library, pointer(), domain.pointer());
+  }
+
+  /// Starts a paused domain without storing its definition. libvirt destroys it when this
+  /// connection ends.
   public LibvirtDomain startTransient(String xml) throws LibvirtException {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
@@ -183,7 +192,7 @@ public final class LibvirtConnection implements AutoCloseable {
           library,
           library.pointer(() ->
               (MemorySegment)
-                  library.createTransient().invokeExact(connection, text, AUTODESTROY)));
+                  library.createTransient().invokeExact(connection, text, PAUSED | AUTODESTROY)));
     }
   }
 

@@ -50,7 +50,7 @@ class DynamicOwnershipIT {
       for each in /run /var/lib /var/log /var/cache /sys/fs/cgroup; do
         mount -t tmpfs -o mode=755 none $each
       done
-      mkdir /var/log/libvirt
+      mkdir /var/log/libvirt /run/lock
       mount --bind etc /etc
       env -i PATH="$PWD/bin" libvirtd --daemon
       echo ready

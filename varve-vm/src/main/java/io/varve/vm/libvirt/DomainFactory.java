@@ -200,7 +200,7 @@ final class DomainFactory implements VmFactory {
           test.variables(),
           daemon.answer(connection::libraryVersion) >= QCOW2_VARIABLES);
       builder.tpm(folders, test.uuid().toString());
-      TestBoot.isolate(builder, test);
+      TestBoot.isolate(builder);
       requirePlaces(builder, folders, true);
       install(builder);
       if (!folders.equals(StateFolders.SYSTEM)) {
@@ -219,8 +219,7 @@ final class DomainFactory implements VmFactory {
     Optional<QemuUser> user =
         QemuUser.of(builder.definition(), daemon.answer(connection::capabilities), address.uri());
     for (Path file :
-        Stream.concat(vm.disks().values().stream(), Stream.of(test.console(), test.variables()))
-            .toList()) {
+        Stream.concat(vm.disks().values().stream(), Stream.of(test.variables())).toList()) {
       if (user.isPresent() && Files.exists(file)) {
         user.get().take(file);
       }

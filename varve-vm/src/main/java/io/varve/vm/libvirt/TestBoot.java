@@ -5,12 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.vm.BootTest;
 import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.ffi.libvirt.LibvirtConsole;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtState;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -23,6 +22,12 @@ final class TestBoot {
   private static final String AGENT = "org.qemu.guest_agent.0";
   private static final Duration POLL = Duration.ofMillis(200);
 
+  /// Before 8.2, QEMU looks for a pseudo-terminal's reader once a second, and discards output until
+  /// it has found one.
+  private static final Duration READER_CHECK = Duration.ofMillis(1500);
+
+  private static final long QEMU_8_2 = 8_002_000;
+
   /// How much of the console's latest output is searched.
   private static final int WINDOW = 64 << 10;
 
@@ -30,6 +35,7 @@ final class TestBoot {
   private final Daemon daemon;
   private final BootTest test;
   private final StringBuilder output = new StringBuilder();
+  private String consoleFailure = "";
 
   TestBoot(LibvirtConnection connection, Daemon daemon, BootTest test) {
     this.connection = connection;
@@ -39,16 +45,12 @@ final class TestBoot {
 
   /// Removes the devices through which a guest reaches anything outside, and adds those that the
   /// test reads.
-  static void isolate(DomainBuilder builder, BootTest test) {
+  static void isolate(DomainBuilder builder) {
     Element devices = Xml.child(builder.definition().root(), "devices").orElseThrow();
     builder.removeDevices(
         "interface", "graphics", "audio", "sound", "redirdev", "channel", "serial", "console");
-    Element serial = Xml.add(devices, "serial");
-    serial.setAttribute("type", "file");
-    Element file = Xml.add(serial, "source");
-    file.setAttribute("path", test.console().toString());
-    // Otherwise libvirt replaces the file, which the test already has open.
-    file.setAttribute("append", "on");
+    // Not a file: SELinux lets virtlogd write only to libvirt's own log directory.
+    Xml.add(devices, "serial").setAttribute("type", "pty");
     Element channel = Xml.add(devices, "channel");
     channel.setAttribute("type", "unix");
     Element target = Xml.add(channel, "target");
@@ -57,23 +59,32 @@ final class TestBoot {
   }
 
   BootTest.Result run(DomainBuilder builder) throws IOException, LibvirtException {
-    try (InputStream console = Files.newInputStream(test.console())) {
-      LibvirtDomain domain;
-      try {
-        domain = daemon.answer(() -> connection.startTransient(builder.definition().xml()));
-      } catch (LibvirtException e) {
-        return new BootTest.Result(
-            false, "libvirt cannot start it: " + oneLine(e), builder.changes());
-      }
-      try {
-        test.started().close();
-        String failure = await(domain, console);
-        return new BootTest.Result(
-            failure == null, failure == null ? success() : failure + lastLine(), builder.changes());
-      } finally {
-        stop(domain);
-      }
+    LibvirtDomain domain;
+    try {
+      domain = daemon.answer(() -> connection.startTransient(builder.definition().xml()));
+    } catch (LibvirtException e) {
+      return new BootTest.Result(
+          false, "libvirt cannot start it: " + oneLine(e), builder.changes());
     }
+    try (LibvirtConsole console = daemon.answer(() -> connection.console(domain))) {
+      test.started().close();
+      resume(domain);
+      String failure = await(domain, console);
+      return new BootTest.Result(
+          failure == null, failure == null ? success() : failure + lastLine(), builder.changes());
+    } finally {
+      stop(domain);
+    }
+  }
+
+  private void resume(LibvirtDomain domain) throws IOException, LibvirtException {
+    if (daemon.answer(connection::version) < QEMU_8_2) {
+      Polling.pause(READER_CHECK);
+    }
+    daemon.answer(() -> {
+      domain.resume();
+      return true;
+    });
   }
 
   private static String oneLine(LibvirtException e) {
@@ -98,15 +109,13 @@ final class TestBoot {
   }
 
   /// Returns why the guest did not boot, or null.
-  private @Nullable String await(LibvirtDomain domain, InputStream console)
+  private @Nullable String await(LibvirtDomain domain, LibvirtConsole console)
       throws IOException, LibvirtException {
     Pattern pattern = test.pattern();
     long start = System.nanoTime();
     while (true) {
       Optional<Definition> running = daemon.answer(() -> whileRunning(domain));
-      for (byte[] bytes = console.readNBytes(WINDOW / 2);
-          bytes.length > 0;
-          bytes = console.readNBytes(WINDOW / 2)) {
+      for (byte[] bytes = read(console); bytes.length > 0; bytes = read(console)) {
         output.append(new String(bytes, UTF_8));
         output.delete(0, Math.max(0, output.length() - WINDOW));
         BoundedSearch.Result search =
@@ -130,15 +139,27 @@ final class TestBoot {
         return null;
       }
       if (hasTimedOut(start)) {
-        return "%s within %d s"
+        return "%s within %d s%s"
             .formatted(
                 pattern == null
                     ? "no guest agent started"
                     : "the serial console did not print '" + pattern + "'",
-                test.timeout().toSeconds());
+                test.timeout().toSeconds(),
+                consoleFailure);
       }
       test.waiting().run();
       Polling.pause(POLL);
+    }
+  }
+
+  /// The stream fails when QEMU exits, slightly before libvirt reports that. So the failure does
+  /// not end the test, and is reported if the guest does not boot.
+  private byte[] read(LibvirtConsole console) {
+    try {
+      return console.read(WINDOW / 2);
+    } catch (LibvirtException e) {
+      consoleFailure = " (the console failed: " + oneLine(e) + ")";
+      return new byte[0];
     }
   }
 

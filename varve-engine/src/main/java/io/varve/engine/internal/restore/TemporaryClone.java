@@ -85,16 +85,13 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
       if (overlays.isEmpty()) {
         throw DiskCoverage.allExcluded();
       }
-      Path console = fence.staged(Path.of("console"));
-      fence.createStaged(Path.of("console"), LockMode.NONE).close();
-      Ownership.of(overlays.values().iterator().next()).giveOwnerTo(console);
       Path variables = fence.staged(Path.of("uefi-vars"));
       BackingOwners owners = BackingOwners.of(context, snapshot);
       Closeable unlink =
           () -> {
             owners.restore();
             for (Path file :
-                Stream.concat(overlays.values().stream(), Stream.of(console, variables)).toList()) {
+                Stream.concat(overlays.values().stream(), Stream.of(variables)).toList()) {
               // The fence would refuse, because the VM is writing to it.
               Files.deleteIfExists(file);
             }
@@ -107,7 +104,6 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
                 id,
                 pattern,
                 spec.timeout(),
-                console,
                 variables,
                 unlink,
                 () -> context.config().progress().progress("waiting for the guest", 0, 0)));
