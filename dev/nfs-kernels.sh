@@ -51,7 +51,7 @@ for n in in:0 out:1 err:2; do ln -s /proc/self/fd/\${n#*:} /dev/std\${n%:*}; don
 mkdir -p /dev/{shm,pts}
 mount -t devpts devpts /dev/pts
 for empty in /run /mnt /dev/shm; do mount -t tmpfs tmpfs \$empty; done
-mkdir /run/sshd /mnt/pool
+mkdir /run/sshd /run/lock /mnt/pool
 # The shell of every command would read this file.
 [ ! -e ~root/.bashrc ] || mount --bind /dev/null ~root/.bashrc
 echo $name >/proc/sys/kernel/hostname
