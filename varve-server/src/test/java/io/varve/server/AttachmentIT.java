@@ -26,6 +26,7 @@ import io.varve.nbd.NbdClient;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.client.ServeLink;
+import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -143,6 +144,38 @@ class AttachmentIT {
         NbdClient guest = bed.connect("p/a")) {
       assertThat(read(guest)).isEqualTo(7);
       assertThat(bed.states("a")).containsExactly(AttachmentState.CONNECTED);
+    }
+  }
+
+  @Test
+  void aWaitingGuestGetsErrorsAfterAnotherProgramHasWritten() throws IOException {
+    stopUnderGuest();
+    String file = bed.verbs.disks().path(at("a")).toString();
+    ToolRun.of(List.of("qemu-io", "-f", "qcow2", "-c", "write -P 9 0 512", file)).ok();
+    try (DiskServer _ = bed.serving();
+        NbdClient guest = bed.connect("p/a")) {
+      assertThatThrownBy(() -> read(guest)).isInstanceOf(IOException.class);
+      assertThat(bed.states("a")).containsExactly(AttachmentState.REVOKED);
+    }
+    assertThat(bed.read("a", 0)).isEqualTo(9);
+  }
+
+  @Test
+  void aWaitingGuestContinuesAfterReadersAndAMerge() throws IOException {
+    stopUnderGuest();
+    String file = bed.verbs.disks().path(at("a")).toString();
+    ToolRun.of(List.of("qemu-img", "check", file)).ok();
+    for (int restart = 0; restart < 2; restart++) {
+      NbdClient guest;
+      try (DiskServer _ = bed.serving()) {
+        guest = bed.connect("p/a");
+        assertThat(read(guest)).isEqualTo(7);
+      }
+      ServerBed.abandon(guest);
+      if (restart == 0) {
+        bed.verbs.snapshots().delete(at("a@s"));
+        bed.verbs.jobs().runAll("p");
+      }
     }
   }
 

@@ -47,6 +47,10 @@ public interface Attachments {
   /// pending reset and a revocation.
   void release(Attachment attachment);
 
+  /// Marks a closed disk whose clients will reconnect, so that the next server notices writes by
+  /// other programs.
+  void seal(Attachment awaited);
+
   /// Removes processes from a revoked attachment, and deletes it with the last one. One that was
   /// taken over stays until [#acknowledgeTakeover].
   void forget(Attachment revoked, Set<ClientProcess> processes);

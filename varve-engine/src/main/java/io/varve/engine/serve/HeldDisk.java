@@ -59,7 +59,8 @@ public interface HeldDisk extends AutoCloseable {
     NONE,
     /// Opening the disk has replayed them.
     REPLAYED,
-    /// They were lost. A client that reconnects must get errors.
+    /// They were lost, or another program has written to the disk. A client that reconnects must
+    /// get errors.
     LOST
   }
 

@@ -298,8 +298,8 @@ final class OpenDisk {
         Attachment row = attachment;
         if (updateRow && row != null && awaited.isEmpty()) {
           attachments.release(row);
-        } else if (updateRow) {
-          writeRow();
+        } else if (updateRow && writeRow() && row != null) {
+          attachments.seal(row);
         }
       } finally {
         onClosed.accept(this);

@@ -165,6 +165,17 @@ public final class AttachmentStore {
     });
   }
 
+  /// See [Attachments#seal].
+  public void seal(Attachment awaited) throws IOException {
+    Resolver.Found disk = resolver.again(awaited.disk(), awaited.export());
+    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.site(), disk.disk().family())) {
+      // An operation that has the lock is about to replace the active layer.
+      if (lock != null) {
+        AwaitedLayerRow.seal(context, resolver.again(awaited.disk(), awaited.export()));
+      }
+    }
+  }
+
   /// See [Attachments#forget].
   public void forget(Attachment revoked, Set<ClientProcess> processes) {
     context.write(tx -> {

@@ -101,6 +101,11 @@ final class AttachmentsImpl implements Attachments {
   }
 
   @Override
+  public void seal(Attachment awaited) {
+    guarded(() -> store.seal(awaited));
+  }
+
+  @Override
   public void forget(Attachment revoked, Set<ClientProcess> processes) {
     guarded(() -> store.forget(revoked, processes));
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.serve;
 
+import io.varve.engine.internal.attach.AwaitedLayerRow;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.HeldDisk.Recovery;
@@ -12,9 +14,9 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The result of processing a disk's redo logs when the server opened it.
+/// Whether a disk that the server opens still has the content that its last clients saw.
 record DiskRecovery(Recovery outcome, List<String> notes) {
-  static DiskRecovery of(Resolver.Found found, Chain chain) throws IOException {
+  static DiskRecovery of(Context context, Resolver.Found found, Chain chain) throws IOException {
     if (!chain.writable()) {
       return new DiskRecovery(Recovery.NONE, List.of());
     }
@@ -27,9 +29,17 @@ record DiskRecovery(Recovery outcome, List<String> notes) {
           found.address()
               + ": discarded unflushed writes: a flush failed, or the disk was changed without"
               + " them after its server crashed");
+    } else if (AwaitedLayerRow.isBroken(context, found)) {
+      outcome = Recovery.LOST;
+      notes.add(
+          found.address()
+              + ": another program opened its file for writing while the server was stopped");
     } else if (status.replayed() > 0) {
       outcome = Recovery.REPLAYED;
       notes.add(found.address() + ": replayed unflushed writes from its redo log");
+    }
+    if (outcome != Recovery.LOST) {
+      AwaitedLayerRow.delete(context, found);
     }
     if (status.writeThrough() != null) {
       notes.add(
@@ -39,10 +49,11 @@ record DiskRecovery(Recovery outcome, List<String> notes) {
     return new DiskRecovery(outcome, List.copyOf(notes));
   }
 
-  void acknowledge(Resolver.Found found) {
+  void acknowledge(Context context, Resolver.Found found) {
     if (outcome == Recovery.LOST) {
       Problems.guard(() -> {
         RedoLogs.local().forgetLostWrites(found.disk().id());
+        AwaitedLayerRow.delete(context, found);
         return true;
       });
     }

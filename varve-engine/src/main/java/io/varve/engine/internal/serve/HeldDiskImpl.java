@@ -59,7 +59,7 @@ final class HeldDiskImpl implements HeldDisk {
 
   private DiskRecovery recoveryOrClose() {
     try {
-      return Problems.guard(() -> DiskRecovery.of(found, opened.chain()));
+      return Problems.guard(() -> DiskRecovery.of(context, found, opened.chain()));
     } catch (VarveException e) {
       close();
       throw e;
@@ -191,7 +191,7 @@ final class HeldDiskImpl implements HeldDisk {
 
   @Override
   public void acknowledgeLoss() {
-    recovery.acknowledge(found);
+    recovery.acknowledge(context, found);
   }
 
   @Override

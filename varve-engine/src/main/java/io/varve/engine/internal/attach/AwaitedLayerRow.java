@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.attach;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.row.RowType;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.Resolver;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// The active layer that a stopping server has sealed, because a guest will reconnect to it. The
+/// file is unlocked until then, and the guest's caches would not match another program's writes.
+///
+/// @param parent identifies the file together with the layer, because a merge keeps the layer's ID
+public record AwaitedLayerRow(UUID disk, UUID layer, @Nullable UUID parent) {
+  private static final RowType<AwaitedLayerRow> ROWS =
+      RowType.<AwaitedLayerRow>of(
+              "awaited-layer",
+              AwaitedLayerRow::disk,
+              (row, out) -> out.id(row.disk).id(row.layer).id(row.parent),
+              in -> new AwaitedLayerRow(in.id(), in.id(), in.idOrNull()))
+          .ownedBy(AwaitedLayerRow::disk);
+
+  private static AwaitedLayerRow of(Resolver.Found disk, LayerRow active) {
+    return new AwaitedLayerRow(disk.disk().id(), active.id(), active.parent());
+  }
+
+  private static Optional<AwaitedLayerRow> stored(Context context, Resolver.Found disk) {
+    return context.read(tx -> ROWS.in(tx, disk.disk().pool()).get(disk.disk().id()));
+  }
+
+  /// The seal is durable before the row, so a crash in between raises no false alarm.
+  static void seal(Context context, Resolver.Found disk) throws IOException {
+    LayerRow active = Layers.active(context, disk.disk());
+    if (AutoclearBit.SEAL.set(disk.site().file(active))) {
+      context.write(tx -> ROWS.in(tx, disk.disk().pool()).put(of(disk, active)));
+    }
+  }
+
+  /// True if another program has opened the sealed layer for writing.
+  public static boolean isBroken(Context context, Resolver.Found disk) throws IOException {
+    LayerRow active = Layers.active(context, disk.disk());
+    return stored(context, disk).equals(Optional.of(of(disk, active)))
+        && !AutoclearBit.SEAL.isSet(disk.site().file(active));
+  }
+
+  public static void delete(Context context, Resolver.Found disk) {
+    if (stored(context, disk).isPresent()) {
+      context.write(tx -> ROWS.in(tx, disk.disk().pool()).delete(disk.disk().id()));
+    }
+  }
+}
