@@ -1,14 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.nio.file.Path;
+import java.util.List;
+
 /// Observes and controls the live migration of a guest. Failures and threads are as in
 /// [DiskWriter]; use a second connection during [#send].
-
 public interface GuestMigration {
   GuestPhase phase() throws VmException;
 
   /// Aborts an outgoing migration, without waiting for it to end.
   void cancel() throws VmException;
+
+  /// The devices whose file is one of these and may be read through the page cache. The target of a
+  /// migration may have stale pages of such a file.
+  default List<String> cachedDevices(List<Path> files) throws VmException {
+    return List.of();
+  }
 
   /// Moves the guest and its definition to another host, and returns when it runs there. After a
   /// failure the guest may be on either host. Refuses files that QEMU reads through the page cache.

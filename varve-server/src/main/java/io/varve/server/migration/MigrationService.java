@@ -206,7 +206,14 @@ public final class MigrationService {
     if (!peers.isSelf(from)) {
       return peers.forward(from, MigrationOperations.PREPARE, request, context);
     }
+    List<String> cached = source.cachedDevices(request.vm());
     MigrationSource.Begun begun = source.begin(request.vm(), to, Migration.Mode.PREPARED, null);
+    if (!cached.isEmpty()) {
+      context.warn(
+          ("VM '%s' uses the host's page cache for %s, so a migration can corrupt its data; start"
+                  + " QEMU with cache=none on both hosts")
+              .formatted(request.vm(), String.join(", ", cached)));
+    }
     return new PreparedMigration(
         MigrationResults.of(begun.migration()),
         begun.target().socket(),

@@ -102,6 +102,16 @@ final class MigrationSource {
     }
   }
 
+  /// See [io.varve.engine.vm.GuestMigration#cachedDevices].
+  List<String> cachedDevices(String vm) {
+    List<Path> files = List.copyOf(parts.guests().inspect(vm).files().values());
+    Guests.Registration registration = parts.guests().find(vm);
+    String guest = registration == null ? null : registration.guest();
+    return guest == null || files.isEmpty()
+        ? List.of()
+        : parts.guests().call(guest, List.of(), each -> each.migration().cachedDevices(files));
+  }
+
   /// The target's sockets for the disks that the guest has over vhost-user-blk.
   Map<String, String> vhostSockets(Begun begun) {
     Path nbd = Path.of(begun.target().socket());

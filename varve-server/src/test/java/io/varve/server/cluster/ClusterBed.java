@@ -7,6 +7,7 @@ import io.varve.api.ApiException;
 import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.Operation;
+import io.varve.api.Response;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.ClusterStatus;
 import io.varve.api.cluster.CreateCluster;
@@ -223,9 +224,13 @@ public final class ClusterBed implements AutoCloseable {
 
     /// Runs an operation through the server's socket.
     public <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
+      return respond(operation, request).result();
+    }
+
+    /// Like [#call], with the warnings.
+    public <Q extends Record, R> Response<R> respond(Operation<Q, R> operation, Q request) {
       return ApiClient.local(sockets.resolve(ServeLink.SOCKET))
-          .call(operation, request, Observer.NONE)
-          .result();
+          .call(operation, request, Observer.NONE);
     }
 
     /// Runs an operation as the command line does: in a dispatcher and an engine of its own.

@@ -431,7 +431,9 @@ class MigrationIT {
     h1.varve().vms().add("f", "qmp:" + monitor("f1"));
     String memory = "unix:" + h3.sockets.resolve("f.memory");
 
-    PreparedMigration prepared = h1.call(MigrationOperations.PREPARE, new MigrateVm("f", "h2"));
+    var response = h1.respond(MigrationOperations.PREPARE, new MigrateVm("f", "h2"));
+    assertThat(response.warnings()).singleElement().asString().contains("page cache", "cache=none");
+    PreparedMigration prepared = response.result();
     qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
     FinishMigration finish = new FinishMigration("f", "qmp:" + monitor("f2"));
 

@@ -85,13 +85,17 @@ final class DomainMigration implements GuestMigration {
     });
   }
 
-  /// The check that `UNSAFE` turns off in libvirt. The target may have stale pages of these files.
+  @Override
+  public List<String> cachedDevices(List<Path> files) throws VmException {
+    return brief.call(domain::now).disks().stream()
+        .filter(disk -> disk.isOneOf(files) && disk.isCached())
+        .map(DefinedDisk::device)
+        .toList();
+  }
+
+  /// The check that `UNSAFE` turns off in libvirt.
   private void requireUncached(List<Path> files) throws VmException {
-    List<String> cached =
-        brief.call(domain::now).disks().stream()
-            .filter(disk -> disk.isOneOf(files) && disk.isCached())
-            .map(DefinedDisk::device)
-            .toList();
+    List<String> cached = cachedDevices(files);
     if (!cached.isEmpty()) {
       throw new VmException(
           "domain '%s' uses the host's page cache for %s, so a migration could corrupt its data"

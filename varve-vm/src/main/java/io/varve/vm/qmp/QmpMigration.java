@@ -4,6 +4,8 @@ package io.varve.vm.qmp;
 import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.VmException;
+import java.nio.file.Path;
+import java.util.List;
 
 /// Observes the migration of plain QEMU, which its user starts.
 record QmpMigration(Monitor monitor) implements GuestMigration {
@@ -22,6 +24,15 @@ record QmpMigration(Monitor monitor) implements GuestMigration {
       case "running" -> GuestPhase.RUNNING;
       default -> GuestPhase.PAUSED;
     };
+  }
+
+  @Override
+  public List<String> cachedDevices(List<Path> files) throws VmException {
+    return BlockNodes.of(monitor).devices().stream()
+        .filter(device -> files.contains(device.disk().file()))
+        .filter(device -> !"true".equals(device.fileNode().reported().get("cache.direct")))
+        .map(device -> device.disk().device())
+        .toList();
   }
 
   @Override
