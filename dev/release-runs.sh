@@ -42,6 +42,12 @@ newer_libvirt() {
   dev/with-libvirt-backports
 }
 
+full_guest() {
+  dev/install-test-tools --all
+  apt-get install -y -q --no-install-recommends mmdebstrap lvm2 dosfstools mtools
+  "$@" dev/full-guest/follow-readme
+}
+
 # The image is built for each run, so that it has Debian's current packages.
 stock_host() {
   STOCK_HOST=$(mktemp -d)
@@ -59,6 +65,8 @@ entry suite 'all checks and tests, with the extended suite' ./varve test --all -
 entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
+entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest
+entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports
 entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
