@@ -29,17 +29,17 @@ final class BackupReader implements ReplicaReader {
   private final ResticRepository repository;
   private final BlobReader blobs;
   private final List<Backup> newestFirst;
-  private final Runnable closer;
+  private final Repository owner;
 
   /// The last tree that was read, and its id.
   private Map<String, Tree> tree = Map.of();
 
   BackupReader(
-      ResticRepository repository, BlobReader blobs, List<Backup> backups, Runnable closer) {
+      ResticRepository repository, BlobReader blobs, List<Backup> backups, Repository owner) {
     this.repository = repository;
     this.blobs = blobs;
     this.newestFirst = backups.stream().sorted(Backup.ORDER.reversed()).toList();
-    this.closer = closer;
+    this.owner = owner;
   }
 
   @Override
@@ -134,7 +134,11 @@ final class BackupReader implements ReplicaReader {
         }
       }
     }
-    throw new NotFoundException(
+    throw notFound(snapshot);
+  }
+
+  private static NotFoundException notFound(UUID snapshot) {
+    return new NotFoundException(
         ProblemCode.SNAPSHOT_NOT_FOUND, "no backup has the snapshot " + snapshot, "");
   }
 
@@ -145,7 +149,24 @@ final class BackupReader implements ReplicaReader {
   }
 
   @Override
+  public void hold(UUID snapshot, UUID restore, String description) {
+    Backup backup =
+        newestFirst.stream()
+            .filter(each ->
+                each.manifest().disks().stream()
+                    .anyMatch(disk -> disk.snapshot().id().equals(snapshot)))
+            .findFirst()
+            .orElseThrow(() -> notFound(snapshot));
+    owner.hold(backup, restore, description);
+  }
+
+  @Override
+  public void release(UUID restore) {
+    owner.release(restore);
+  }
+
+  @Override
   public void close() {
-    closer.run();
+    owner.close();
   }
 }

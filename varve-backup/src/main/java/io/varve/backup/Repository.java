@@ -189,7 +189,43 @@ public final class Repository implements AutoCloseable {
 
   /// Reads these backups, and takes over this repository: closing the reader closes it.
   public ReplicaReader reader(List<Backup> backups) {
-    return new BackupReader(files, blobs, backups, this::close);
+    return new BackupReader(files, blobs, backups, this);
+  }
+
+  /// The backups that live restores hold, whether or not they were deleted since.
+  public List<Backup> held() {
+    return new BackupHolds(files).list().stream().map(BackupHolds.Hold::backup).toList();
+  }
+
+  /// See [ReplicaReader#hold]. No delete changes an earlier state of a bucket.
+  void hold(Backup backup, UUID restore, String description) {
+    BackupHolds holds = new BackupHolds(files);
+    if (entry.settings().asOf() != null
+        || holds.of(restore).stream().anyMatch(hold -> hold.backup().id().equals(backup.id()))) {
+      return;
+    }
+    try (SharedLock _ = lock()) {
+      // A prune may have run since the backup was listed.
+      if (!files.list(ResticRepository.SNAPSHOTS).containsKey(Id.parse(backup.id()))) {
+        throw new NotFoundException(
+            ProblemCode.SNAPSHOT_NOT_FOUND,
+            "the backup " + backup.label() + " was deleted",
+            "Restore another one.");
+      }
+      if (retention != null) {
+        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
+      }
+      holds.add(backup, restore, description, environment.clock.instant(), environment.host);
+    }
+  }
+
+  /// See [ReplicaReader#release].
+  void release(UUID restore) {
+    if (entry.settings().asOf() == null) {
+      new BackupHolds(files)
+          .of(restore)
+          .forEach(hold -> files.delete(ResticRepository.SNAPSHOTS, hold.file()));
+    }
   }
 
   /// Takes restic's shared lock for a change.

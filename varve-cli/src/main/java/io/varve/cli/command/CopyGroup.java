@@ -220,7 +220,7 @@ final class CopyGroup {
       name = "serve",
       description = {
         "Lets another host read its replicas through ssh, to restore or verify them.",
-        "It changes nothing, and by default shows only replicas. Give it its own key,",
+        "It changes no data, and by default shows only replicas. Give it its own key,",
         "with this before it in authorized_keys:",
         "",
         "  restrict,command=\"varve copy serve main --sender vmhost\"",

@@ -150,4 +150,9 @@ public interface Restores {
   ///
   /// @throws io.varve.engine.RefusedException if the VM is running
   void abort(Pending restore);
+
+  /// Like [#abort(Pending)], and then ends the hold of a live restore on its source.
+  default void abort(Pending restore, Transport transport) {
+    abort(restore);
+  }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.UUID;
@@ -8,7 +10,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/// Read-only access to replicas, in a local pool or through ssh.
+/// Reads replicas, in a local pool or through ssh. It changes nothing but its own [#hold]s.
 ///
 /// Names and numbers are validated, but descriptions, definitions and data are as untrusted as the
 /// sender and the peer. Methods throw [io.varve.engine.VarveException], with `IO_ERROR` if the
@@ -45,6 +47,18 @@ public interface ReplicaReader extends AutoCloseable {
   ///
   /// @param base null for the whole snapshot
   SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot);
+
+  /// Keeps a snapshot readable until [#release], beyond this reader and its process. Idempotent.
+  ///
+  /// @param restore identifies the live restore whose guest depends on the snapshot
+  /// @param description names that restore to the administrator of the source
+  /// @throws RefusedException if the source is read-only, or does not support holds
+  default void hold(UUID snapshot, UUID restore, String description) {
+    throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE, "the source has no holds", "");
+  }
+
+  /// Ends all holds of a restore. Writes nothing if it has none.
+  default void release(UUID restore) {}
 
   @Override
   void close();

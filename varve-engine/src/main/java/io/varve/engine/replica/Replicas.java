@@ -38,7 +38,7 @@ public interface Replicas {
   /// @param transport closed with the reader
   ReplicaReader open(InputStream in, OutputStream out, Closeable transport);
 
-  /// Answers the requests of one reader until it disconnects. Changes nothing.
+  /// Answers the requests of one reader until it disconnects. Changes only its holds.
   ///
   /// @param sender only the replicas that were received under this name; null for all of the pool
   void serve(String pool, @Nullable String sender, InputStream in, OutputStream out);

@@ -153,7 +153,13 @@ public final class RestoreHandlers {
 
   private static PendingRestore abort(RestoreRequest request, OperationContext context) {
     Restores.Pending pending = find(request, context);
-    Restores.of(context.varve()).abort(pending);
+    Restores restores = Restores.of(context.varve());
+    Restores.Spec spec = pending.spec();
+    if (spec == null) {
+      restores.abort(pending);
+    } else {
+      restores.abort(pending, transport(context, spec));
+    }
     return of(pending);
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
+import io.varve.backup.Backup;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -9,6 +10,7 @@ import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -45,19 +47,23 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
   }
 
   public ReplicaReader read(OperationContext context) throws IOException {
+    Repository opened = RepositoryAccess.open(context, repository, asOf);
     return RepositoryAccess.read(
-        RepositoryAccess.open(context, repository, asOf),
+        opened,
         list ->
             List.of(
-                list.backups().stream()
-                    .filter(each -> each.id().equals(id))
-                    .findFirst()
+                find(list.backups())
+                    .or(() -> find(opened.held()))
                     .orElseThrow(() ->
                         new NotFoundException(
                             ProblemCode.SNAPSHOT_NOT_FOUND,
                             "the backup %.8s in '%s' was deleted or is damaged"
                                 .formatted(id, repository),
                             "Restore another one, after --abort if this restore has begun."))));
+  }
+
+  private Optional<Backup> find(List<Backup> backups) {
+    return backups.stream().filter(each -> each.id().equals(id)).findFirst();
   }
 
   @Override

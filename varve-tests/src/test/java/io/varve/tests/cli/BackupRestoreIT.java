@@ -159,6 +159,35 @@ class BackupRestoreIT {
     assertThat(varve.ok("disk", "read", "new/live", "0", "3M").bytes()).isEqualTo(expected);
   }
 
+  @Test
+  void anInterruptedLiveRestoreOutlastsItsBackup() throws Exception {
+    List<String> command = new ArrayList<>(List.of(PackagedProgram.launcher().toString()));
+    command.addAll(List.of("--home", bed.folder + "/home", "vm", "restore", SOURCE, "--live"));
+    command.addAll(List.of("--pool", "new", "--as", "held", "--libvirt", libvirt.uri()));
+    try (Closeable _ = stallDownloads()) {
+      Process restore = new ProcessBuilder(command).start();
+      try {
+        await(() -> !restore.isAlive() || hasWritten("held"));
+        assertThat(restore.isAlive()).isTrue();
+      } finally {
+        restore.destroyForcibly().waitFor();
+      }
+    }
+    bed.virsh("destroy", "held");
+    Restic restic = new Restic(repository.toString());
+    varve.ok("backup", "delete", "offsite", "web@bootable", "--yes");
+    restic.run("prune", "--max-unused", "0").ok();
+    assertThat(varve.ok("backup", "list", "offsite").out()).doesNotContain("bootable");
+
+    Cli.Result resumed = varve.run("vm", "restore", "--resume", "held");
+    varve.ok("backup", "create", "vm:web", "offsite");
+    assertThat(resumed.code()).as(resumed.err()).isZero();
+    byte[] expected = varve.ok("disk", "read", "p/web", "0", "3M").bytes();
+    Arrays.fill(expected, 1024, 1536, (byte) 7);
+    assertThat(varve.ok("disk", "read", "new/held", "0", "3M").bytes()).isEqualTo(expected);
+    assertThat(restic.run("snapshots").ok().out()).doesNotContain("varve-hold");
+  }
+
   private static String[] verify(String pattern, String... more) {
     return Stream.concat(
             Stream.of(

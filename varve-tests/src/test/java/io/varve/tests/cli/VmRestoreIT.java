@@ -259,18 +259,34 @@ class VmRestoreIT {
       assertThat(result.err()).as(refused).contains("incomplete", "--resume off");
     }
 
+    assertThat(varve.run("snapshot", "delete", "vault/web@two", "--yes").err())
+        .contains("live restore of off");
+
     varve.ok(restore("vault/web", "off"));
+    assertThat(holds()).doesNotContain("off on");
     assertThat(state("off")).startsWith("shut off");
     assertReads("off", "-P 7 1M 4k", "-P 2 1028k 892k", "-P 0 1920k 128k");
     varve.ok("check", "new/off");
     assertThat(bed.stored("off")).contains(bed.file("new/off").toString());
   }
 
+  private static String holds() {
+    return varve.ok("snapshot", "list", "vault/web", "--json").out();
+  }
+
+  /// Aborts a restore of [#startStalled], which ends its hold over ssh.
+  private void abort(String vm) throws Exception {
+    assertThat(holds()).contains(vm + " on");
+    String[] arguments = {"vm", "restore", "--abort", vm, "--yes"};
+    assertThat(start(arguments, "bash " + bed.folder.resolve(vm + ".ssh")).waitFor()).isZero();
+    assertThat(holds()).doesNotContain(vm + " on");
+  }
+
   @Test
   void anAbortedRestoreLeavesNothing() throws Exception {
     kill(startStalled("gone"));
     bed.virsh("destroy", "gone");
-    varve.ok("vm", "restore", "--abort", "gone", "--yes");
+    abort("gone");
     assertThat(bed.virsh("list", "--all", "--name")).doesNotContain("gone");
     assertThat(bed.folder.resolve("new/restoring")).isEmptyDirectory();
     assertThat(varve.ok("vm", "restore", "--list").out()).doesNotContain("gone");
@@ -361,7 +377,7 @@ class VmRestoreIT {
   void anAbortKeepsAVmThatLacksOnlyItsHistory() throws Exception {
     kill(startStalled("web", "spared", 3));
     bed.virsh("destroy", "spared");
-    varve.ok("vm", "restore", "--abort", "spared");
+    abort("spared");
     varve.ok("vm", "snapshot", "spared@after");
     assertReads("spared", "-P 2 1M 1M");
   }

@@ -4,12 +4,14 @@ package io.varve.engine.internal.replication;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.FormerNamesRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.lifecycle.RestoreHoldRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.pool.Context;
@@ -381,6 +383,32 @@ final class LocalReader implements ReplicaReader {
             address(snapshot),
             find(snapshot, Index::snapshots).disk.scope == Scope.BACKUP,
             (_, _) -> {}));
+  }
+
+  @Override
+  public void hold(UUID snapshot, UUID restore, String description) {
+    if (find(snapshot, Index::snapshots).disk.scope != Scope.RECEIVED) {
+      throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE, "only replicas can be held", "");
+    }
+    dependencies
+        .replicaHolds()
+        .hold(address(snapshot).diskOnly(), new RestoreHoldRow(snapshot, restore, description));
+  }
+
+  @Override
+  public void release(UUID restore) {
+    for (Source disk : Problems.guard(sources)) {
+      DiskRow row = disk.found.disk();
+      for (RestoreHoldRow hold :
+          context.read(tx -> RestoreHoldRow.ROWS.in(tx, row.pool()).list())) {
+        if (disk.scope == Scope.RECEIVED
+            && hold.restore().equals(restore)
+            && context.read(tx -> tx.snapshots(row.id())).stream()
+                .anyMatch(each -> each.id().equals(hold.snapshot()))) {
+          dependencies.replicaHolds().release(DiskAddress.parse(disk.found.address()), hold);
+        }
+      }
+    }
   }
 
   @Override

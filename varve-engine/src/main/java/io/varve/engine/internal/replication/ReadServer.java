@@ -19,7 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 
-/// The serving end of the read protocol. No request changes anything.
+/// The serving end of the read protocol. No request changes anything but the holds of a restore.
 final class ReadServer {
   static final String HELLO = "varve-read";
   static final int MAX_READ = 8 << 20;
@@ -42,7 +42,12 @@ final class ReadServer {
 
   void run() throws IOException {
     try {
-      wire.request(HELLO, WireProtocol.VERSION, WireProtocol.GENERATIONS, WireProtocol.CHECKSUMS);
+      wire.request(
+          HELLO,
+          WireProtocol.VERSION,
+          WireProtocol.GENERATIONS,
+          WireProtocol.CHECKSUMS,
+          WireProtocol.HOLDS);
       for (Words line = wire.words(); !line.keyword().equals("bye"); line = wire.words()) {
         try {
           answer(line);
@@ -83,6 +88,14 @@ final class ReadServer {
       case "digest" -> wire.line("digest", content(line).digest());
       case "verify" -> {
         content(line).verify();
+        wire.line("done");
+      }
+      case "hold" -> {
+        reader.hold(line.id(1), line.id(2), line.description(3));
+        wire.line("done");
+      }
+      case "release" -> {
+        reader.release(line.id(1));
         wire.line("done");
       }
       case "close" -> {

@@ -345,6 +345,30 @@ final class RemoteReader implements ReplicaReader {
     }
   }
 
+  @Override
+  public void hold(UUID snapshot, UUID restore, String description) {
+    if (!features.contains(WireProtocol.HOLDS)) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "the replica's host runs an older Varve",
+          "Hold the snapshot there with varve snapshot hold.");
+    }
+    call(() -> {
+      wire.request("hold", snapshot, restore, description);
+      return wire.answer().expect("done");
+    });
+  }
+
+  @Override
+  public void release(UUID restore) {
+    if (features.contains(WireProtocol.HOLDS)) {
+      call(() -> {
+        wire.request("release", restore);
+        return wire.answer().expect("done");
+      });
+    }
+  }
+
   /// The server ends when its input does. A request of another thread fails.
   @Override
   public void close() {

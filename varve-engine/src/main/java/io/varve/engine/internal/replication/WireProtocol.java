@@ -40,6 +40,9 @@ final class WireProtocol {
   /// Feature: the peer verifies what it sends and receives against the checksums of the source.
   static final String CHECKSUMS = "checksums";
 
+  /// Feature: the peer holds the snapshots that live restores read.
+  static final String HOLDS = "holds";
+
   static final String NONE = "-";
   static final int PIECE = 1 << 18;
   private static final int LONGEST_LINE = 1 << 14;

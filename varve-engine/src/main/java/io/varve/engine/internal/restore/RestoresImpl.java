@@ -264,6 +264,15 @@ public final class RestoresImpl implements Restores {
     });
   }
 
+  @Override
+  public void abort(Pending restore, Transport transport) {
+    abort(restore);
+    Spec spec = restore.spec();
+    if (restore.live() || (spec != null && spec.mode() == Mode.LIVE)) {
+      new SourceHold(context, resolver.pool(restore.pool()), restore.name()).abandon(transport);
+    }
+  }
+
   private void abort(RestoreRow row, @Nullable Spec spec, Fence fence) throws IOException {
     PoolSite site = fence.site();
     RestoreOverlays overlays = new RestoreOverlays(site, row.vm());

@@ -261,14 +261,23 @@ final class VmRestore implements OverlaySwitch.Host {
     if (spec.mode() == Mode.LIVE) {
       retry(() -> {
         try (ReplicaReader bulk = transport.connect()) {
+          hold().release(bulk);
           fetcher(bulk).history();
         }
       });
     } else {
+      if (resumed) {
+        // An earlier attempt may have been live.
+        hold().release(reader);
+      }
       fetcher(reader).history();
     }
     context.write(tx -> RestoreRow.ROWS.in(tx, site.row().id()).delete(spec.name()));
     return report(plan.changes());
+  }
+
+  private SourceHold hold() {
+    return new SourceHold(context, site, spec.name());
   }
 
   boolean lacksOnlyHistory() {
@@ -300,6 +309,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   private void live(Restores.Plan plan, boolean define, boolean start) throws IOException {
     VmFactory factory = factory();
+    hold().take(reader, point.disks());
     if (define) {
       overlays.create(fence, point.disks());
       factory.definePausing(newVm(overlays::file));

@@ -27,6 +27,9 @@ public final class Holds {
   /// The prefix of the holder's name if replicas are based on the snapshot.
   public static final String REPLICA = "copy to ";
 
+  /// The prefix of the holder's name if live restores read the snapshot.
+  static final String RESTORE = "live restore of ";
+
   private Holds() {}
 
   /// The hold on a snapshot. The layer's header counts too, because the log may have lost its last
@@ -55,6 +58,14 @@ public final class Holds {
             hold.holder().startsWith(REPLICA)
                 ? Problems.guard(() -> forgetCommands(context, disk.site(), rows))
                 : List.of();
+        if (hold.holder().startsWith(RESTORE)) {
+          throw held(
+              snapshot,
+              hold,
+              "Finish that restore with varve vm restore --resume, or discard it with --abort. If"
+                  + " it no longer exists: varve snapshot release "
+                  + snapshot);
+        }
         throw held(
             snapshot,
             redact(context, hold),
