@@ -119,7 +119,10 @@ public final class LibvirtLink implements VmLink {
     try {
       return daemon.answer(() -> LibvirtConnection.open(daemon.uri()));
     } catch (NoAnswerException e) {
-      hung.put(daemon.uri(), System.nanoTime());
+      // An interrupt says nothing about the daemon, and must not fail the calls of other threads.
+      if (!Thread.currentThread().isInterrupted()) {
+        hung.put(daemon.uri(), System.nanoTime());
+      }
       throw e;
     } catch (LibvirtException e) {
       String cure = Refusal.cure(e);
