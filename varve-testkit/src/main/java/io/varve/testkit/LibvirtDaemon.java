@@ -138,7 +138,7 @@ public final class LibvirtDaemon implements Closeable {
         .findFirst();
   }
 
-  private static Path require(String program) {
+  static Path require(String program) {
     Optional<Path> found = find(program);
     if (found.isEmpty()) {
       String reason = program + " is not installed: dev/install-test-tools --all";
@@ -255,26 +255,31 @@ public final class LibvirtDaemon implements Closeable {
           """
               .formatted(disk, 'a' + disks.indexOf(disk)));
     }
-    Path xml = folder.resolve(name + ".xml");
-    Files.writeString(
-        xml,
+    VirtInstall.BIOS.define(
+        this,
+        name,
+        128,
         """
-        <domain type='qemu'>
-          <name>%s</name>
-          <memory unit='MiB'>128</memory>
-          <os><type arch='x86_64' machine='pc'>hvm</type>%s</os>
-          <features><acpi/></features>
-          <devices>
-            %s
-            <disk type='file' device='cdrom'><target dev='sda' bus='sata'/></disk>
-            <serial type='file'><source path='%s'/></serial>
-            <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
-            <memballoon model='none'/>
-          </devices>
-        </domain>
+        <os>%s</os>
+        <devices>
+          %s
+          <disk type='file' device='cdrom'><target dev='sda' bus='sata'/></disk>
+          <serial type='file'><source path='%s'/></serial>
+          <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
+        </devices>
         """
-            .formatted(name, boot, devices, console(name).file()));
-    virsh("define", xml.toString()).ok();
+            .formatted(boot, devices, console(name).file()));
+  }
+
+  /// The file in which the daemon keeps a domain's UEFI variables, unless the definition names one.
+  public Path variables(String name) {
+    return folder.resolve("libvirt/qemu/nvram/" + name + "_VARS.fd");
+  }
+
+  /// The state of a domain's TPM 2.0.
+  public Path tpmState(String name) throws IOException {
+    String uuid = virsh("domuuid", name).ok().out().strip();
+    return folder.resolve("libvirt/qemu/swtpm/" + uuid + "/tpm2/tpm2-00.permall");
   }
 
   /// What the guest of a domain tells. It begins anew with each start of the domain.

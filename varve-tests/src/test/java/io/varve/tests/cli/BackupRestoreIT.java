@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Restic;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.VirtInstall;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -46,16 +47,11 @@ class BackupRestoreIT {
     libvirt = LibvirtDaemon.start();
     bed = new LibvirtBed(libvirt);
     varve = bed.cli;
-    bed.store(
-        """
-        <domain type='qemu'>
-          <name>web</name>
-          <memory unit='MiB'>32</memory>
-          <os><type arch='x86_64' machine='pc'>hvm</type><bios useserial='yes'/></os>
-          <features><acpi/></features>
-          <devices>%s<serial type='pty'/></devices>
-        </domain>
-        """
+    VirtInstall.BIOS.define(
+        libvirt,
+        "web",
+        32,
+        "<os><bios useserial='yes'/></os><devices>%s<serial type='pty'/></devices>"
             .formatted(bed.diskXml("web", "vda")));
     bed.add("web");
     Path pool = Files.createDirectory(bed.folder.resolve("new"));

@@ -7,6 +7,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -98,17 +99,11 @@ final class LibvirtBed implements AutoCloseable {
   ///
   /// @param elements further children of `domain`, among them `devices`
   void define(String vm, String elements) throws IOException {
-    store(
-        """
-        <domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
-          <name>%s</name>
-          <memory unit='MiB'>32</memory>
-          <os><type arch='x86_64' machine='pc'>hvm</type></os>
-          <features><acpi/></features>
-          %s
-        </domain>
-        """
-            .formatted(vm, elements));
+    define(VirtInstall.BIOS, vm, elements);
+  }
+
+  void define(VirtInstall machine, String vm, String elements) throws IOException {
+    machine.define(daemon, vm, 32, elements);
     // libvirt sorts the disks by bus only once it has filled in the default buses.
     store(stored(vm));
     add(vm);

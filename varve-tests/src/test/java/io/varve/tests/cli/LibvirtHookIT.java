@@ -12,6 +12,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.shared.SharedPools;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.VirtInstall;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -67,14 +68,7 @@ class LibvirtHookIT {
 
   /// Defines a domain without registering it.
   private void define(String vm, String disks) throws IOException {
-    bed.store(
-        """
-        <domain type='qemu'>
-          <name>%s</name><memory unit='MiB'>32</memory><features><acpi/></features>
-          <os><type arch='x86_64' machine='pc'>hvm</type></os><devices>%s</devices>
-        </domain>
-        """
-            .formatted(vm, disks));
+    VirtInstall.BIOS.define(daemon, vm, 32, "<devices>" + disks + "</devices>");
   }
 
   private static String disk(Path file, String device, String elements) {

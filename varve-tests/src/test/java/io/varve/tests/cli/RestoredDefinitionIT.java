@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,18 +62,16 @@ class RestoredDefinitionIT {
   }
 
   private void define(String domain, String devices) throws IOException {
-    bed.store(
-"""
-<domain type='qemu'>
-  <name>%s</name>
-  <memory unit='MiB'>32</memory>
-  <os><type arch='x86_64' machine='pc'>hvm</type><bios useserial='yes'/></os>
-  <features><acpi/></features>
-  <cpu mode='host-model'/>
-  <devices>%s<serial type='pty'/></devices>
-</domain>
-"""
-            .formatted(domain, devices));
+    VirtInstall.BIOS.define(
+        libvirt,
+        domain,
+        32,
+        """
+        <os><bios useserial='yes'/></os>
+        <cpu mode='host-model'/>
+        <devices>%s<serial type='pty'/></devices>
+        """
+            .formatted(devices));
   }
 
   private void web(String devices) throws IOException {

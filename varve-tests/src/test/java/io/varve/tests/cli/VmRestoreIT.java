@@ -9,6 +9,7 @@ import io.varve.image.storage.LockMode;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,16 +44,14 @@ class VmRestoreIT {
       LibvirtDaemon.give(Files.createDirectory(bed.folder.resolve(pool)));
       varve.ok("pool", "create", pool, bed.folder.resolve(pool).toString());
     }
-    bed.store(
+    VirtInstall.BIOS.define(
+        libvirt,
+        "web",
+        32,
         """
-        <domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
-          <name>web</name>
-          <memory unit='MiB'>32</memory>
-          <os><type arch='x86_64' machine='pc'>hvm</type><bios useserial='yes'/></os>
-          <features><acpi/></features>
-          <devices>%s<serial type='pty'/></devices>
-          <qemu:commandline><qemu:arg value='-no-reboot'/></qemu:commandline>
-        </domain>
+        <os><bios useserial='yes'/></os>
+        <devices>%s<serial type='pty'/></devices>
+        <qemu:commandline><qemu:arg value='-no-reboot'/></qemu:commandline>
         """
             .formatted(bed.diskXml("web", "vda")));
     bed.add("web");
