@@ -28,7 +28,9 @@ public record RestoreVm(
     @Doc("Only check the request, and show what it would restore.") boolean dryRun,
     @Doc("Restore the VM without the disks on these devices, such as `vdb`.")
         @Nullable List<String> exclude,
-    @Doc("Restore a damaged snapshot, with zeros in place of its damaged blocks.")
+    @Doc(
+            "Restore a damaged snapshot, with zeros in place of its damaged blocks, or one that"
+                + " lacks UEFI variables or TPM state.")
         boolean allowDamage,
     @Doc("Update the disks that the VM had on this host; their state is kept as a snapshot.")
         boolean failback,

@@ -14,4 +14,7 @@ public record SnapshotVm(
     @Doc("Also save the guest's memory.") boolean memory,
     @Doc("When upkeep deletes it, such as `72h` or `2026-12-31`.") @Nullable String expires,
     @Doc("A one-line description.") @Nullable String description,
-    @Doc("Take it even if libvirt could not start the VM with one more layer.") boolean force) {}
+    @Doc(
+            "Take it even if libvirt could not start the VM with one more layer, or if its UEFI"
+                + " variables or TPM state cannot be saved.")
+        boolean force) {}

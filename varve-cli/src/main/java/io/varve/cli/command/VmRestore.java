@@ -109,7 +109,7 @@ final class VmRestore extends Action {
 
   @Option(
       names = "--allow-damage",
-      description = "replace damaged blocks with zeros, and list them")
+      description = "replace damaged blocks with zeros and lost UEFI or TPM state with defaults")
   boolean allowDamage;
 
   @Option(names = "--libvirt", paramLabel = "URI", description = "default: qemu:///system")

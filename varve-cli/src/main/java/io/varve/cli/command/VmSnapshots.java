@@ -84,7 +84,11 @@ final class VmSnapshots {
     @Option(names = "--memory", description = "also save the guest's memory")
     boolean memory;
 
-    @Option(names = "--force", description = "even if libvirt could not start the VM afterwards")
+    @Option(
+        names = "--force",
+        description =
+            "even if libvirt could not start the VM afterwards, or without its UEFI variables or"
+                + " TPM state")
     boolean force;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 /// @param memory the guest's memory is saved too, so that it can be resumed
 /// @param freezeTimeout how long the guest may take to freeze. Null for [#DEFAULT_FREEZE_TIMEOUT],
 ///   or for libvirt's own setting if libvirt takes the snapshot
-/// @param force take it even if the VM could not start with one more layer
+/// @param force take it even if the VM could not start with one more layer, or if its UEFI
+///   variables or TPM state cannot be saved
 public record VmSnapshotSpec(
     boolean quiesce, boolean memory, @Nullable Duration freezeTimeout, boolean force) {
   /// Matches the time that the guest agent on Windows waits for VSS.
@@ -18,6 +19,9 @@ public record VmSnapshotSpec(
 
   /// A crash-consistent snapshot.
   public static final VmSnapshotSpec PLAIN = new VmSnapshotSpec(false, false);
+
+  /// A crash-consistent snapshot with [#force], of a state that is about to be replaced.
+  public static final VmSnapshotSpec FORCED = new VmSnapshotSpec(false, false, null, true);
 
   /// @throws IllegalArgumentException unless the timeout is between one second and one hour
   public VmSnapshotSpec {

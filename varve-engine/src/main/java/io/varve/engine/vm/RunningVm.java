@@ -132,8 +132,8 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// from its stored definition.
   List<VmFile> files() throws VmException;
 
-  /// Where its definition keeps the [#files], whether or not they exist. Empty if it has no stored
-  /// definition.
+  /// Where its definition keeps the [#files], whether or not they exist. Without a stored
+  /// definition, only the state whose files cannot be located.
   default List<FirmwareStore> firmware() throws VmException {
     return List.of();
   }

@@ -15,8 +15,20 @@ public interface VmFactory {
   /// @param disks the devices of its writable disks
   /// @param available those that need no restore if the definition is trusted: network disks, and
   ///   paths that exist on this host
+  /// @param firmware the state that the VM has once it has started
+  /// @param unnamedVariables the definition has no path for its UEFI variables
   record Summary(
-      @Nullable String name, boolean autostart, List<String> disks, List<String> available) {}
+      @Nullable String name,
+      boolean autostart,
+      List<String> disks,
+      List<String> available,
+      List<FirmwareStore.Kind> firmware,
+      boolean unnamedVariables) {
+    public Summary(
+        @Nullable String name, boolean autostart, List<String> disks, List<String> available) {
+      this(name, autostart, disks, available, List.of(), false);
+    }
+  }
 
   /// Reads an untrusted definition, without a connection to the hypervisor.
   Summary summarize(String definition) throws VmException;

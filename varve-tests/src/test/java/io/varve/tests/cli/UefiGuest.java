@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -22,7 +23,6 @@ import org.junit.jupiter.api.Assumptions;
 /// Its kernel is on `vdc`, and its boot entry only in its UEFI variables, so it boots only with
 /// both.
 final class UefiGuest {
-  private static final Path CODE = Path.of("/usr/share/OVMF/OVMF_CODE_4M.fd");
   private static final Path TEMPLATE = Path.of("/usr/share/OVMF/OVMF_VARS_4M.fd");
   private static final String COMMAND_LINE =
       "initrd=\\initrd console=ttyS0 quiet no_timer_check agent=1 nap=200000 disks=2 ring=1024";
@@ -37,7 +37,7 @@ final class UefiGuest {
 
   /// Defines the domain on new images in `folder`.
   static void define(LibvirtDaemon libvirt, String name, Path folder) throws IOException {
-    if (!Files.exists(CODE) || !Files.exists(Path.of("/usr/bin/swtpm_setup"))) {
+    if (!Files.exists(TEMPLATE) || !Files.exists(Path.of("/usr/bin/swtpm_setup"))) {
       assertThat(System.getenv("CI")).as("OVMF and swtpm are needed where CI is set").isNull();
       Assumptions.abort("no OVMF or swtpm: dev/install-test-tools --all");
     }
@@ -49,44 +49,30 @@ final class UefiGuest {
     qemu.img("create", "-f", "qcow2", folder + "/data.qcow2", "64M").ok();
     qemu.img("create", "-f", "qcow2", folder + "/log.qcow2", "64M").ok();
     qemu.img("convert", "-O", "qcow2", "fat:" + boot, folder + "/boot.qcow2").ok();
-    Files.write(folder.resolve("vars.fd"), variables());
-    Path xml = folder.resolve("domain.xml");
-    Files.writeString(
-        xml,
-        """
-        <domain type='qemu'>
-          <name>%s</name>
-          <memory unit='MiB'>256</memory>
-          <os>
-            <type arch='x86_64' machine='q35'>hvm</type>
-            <loader readonly='yes' type='pflash'>%s</loader>
-            <nvram>%s/vars.fd</nvram>
-          </os>
-          <features><acpi/></features>
-          <devices>
-            %s%s%s
-            <serial type='file'><source path='%s'/></serial>
-            <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
-            <tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>
-            <controller type='usb' model='none'/>
-            <memballoon model='none'/>
-          </devices>
-        </domain>
-        """
-            .formatted(
-                name,
-                CODE,
-                folder,
-                LibvirtBed.diskXml(folder.resolve("data.qcow2"), "vda"),
-                LibvirtBed.diskXml(folder.resolve("log.qcow2"), "vdb"),
-                LibvirtBed.diskXml(folder.resolve("boot.qcow2"), "vdc"),
-                libvirt.console(name).file()));
+    LibvirtDaemon.give(Files.write(libvirt.variables(name), variables()));
     try (Stream<Path> files = Files.walk(folder)) {
       for (Path file : files.toList()) {
         LibvirtDaemon.give(file);
       }
     }
-    libvirt.virsh("define", xml.toString()).ok();
+    VirtInstall.UEFI_WITHOUT_SECURE_BOOT
+        .withTpm()
+        .define(
+            libvirt,
+            name,
+            256,
+            """
+            <devices>
+              %s%s%s
+              <serial type='file'><source path='%s'/></serial>
+              <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
+            </devices>
+            """
+                .formatted(
+                    LibvirtBed.diskXml(folder.resolve("data.qcow2"), "vda"),
+                    LibvirtBed.diskXml(folder.resolve("log.qcow2"), "vdb"),
+                    LibvirtBed.diskXml(folder.resolve("boot.qcow2"), "vdc"),
+                    libvirt.console(name).file()));
   }
 
   /// The template with one boot entry (UEFI specification, 3.1.3).

@@ -121,7 +121,9 @@ final class BootDefinition {
         disks.stream()
             .filter(disk -> disk.served().isEmpty() && disk.file().map(Files::exists).orElse(true))
             .map(DefinedDisk::device)
-            .toList());
+            .toList(),
+        DefinedFiles.kinds(definition.root()),
+        DefinedFiles.hasUnnamedVariables(definition.root()));
   }
 
   /// The name is untrusted, and becomes part of file names and of an address.

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
@@ -62,6 +63,13 @@ final class DefinedFiles {
       }
     }
     return files;
+  }
+
+  /// The state that a domain has once it has started.
+  static List<Kind> kinds(Element domain) {
+    return Stream.of(Kind.values())
+        .filter(kind -> kind == Kind.UEFI ? hasVariables(domain) : !emulatedTpms(domain).isEmpty())
+        .toList();
   }
 
   /// False for BIOS, and for UEFI firmware that is stateless or in ROM.

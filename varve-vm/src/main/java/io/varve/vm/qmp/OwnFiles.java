@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.vm.TpmState;
@@ -14,9 +15,10 @@ import java.util.Optional;
 /// The small files that belong to a VM's state: its UEFI variables and the state of its TPM.
 ///
 /// @param omissions a sentence for each such part that a snapshot cannot include
-record OwnFiles(List<VmFile> files, List<String> omissions) {
+/// @param unlocated state that exists, and whose files were not found
+record OwnFiles(List<VmFile> files, List<String> omissions, List<FirmwareStore> unlocated) {
   static OwnFiles of(Monitor monitor, BlockNodes nodes) throws VmException {
-    OwnFiles own = new OwnFiles(new ArrayList<>(), new ArrayList<>());
+    OwnFiles own = new OwnFiles(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
     // Firmware comes first, its variables last.
     for (Device device : nodes.devices().reversed()) {
       if (device.isFlash() && device.disk().writable()) {
@@ -60,6 +62,9 @@ record OwnFiles(List<VmFile> files, List<String> omissions) {
       }
     } catch (IOException e) {
       omissions.add(omitted + e.getMessage() + ".");
+    }
+    if (files.stream().map(VmFile::name).noneMatch(FirmwareStore.Kind.TPM::includes)) {
+      unlocated.add(new FirmwareStore(FirmwareStore.Kind.TPM, null, true));
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.GuestMigration;
@@ -367,6 +368,11 @@ final class QmpVm implements RunningVm {
   @Override
   public List<VmFile> files() throws VmException {
     return ownFiles().files();
+  }
+
+  @Override
+  public List<FirmwareStore> firmware() throws VmException {
+    return ownFiles().unlocated();
   }
 
   /// They do not change while QEMU runs.

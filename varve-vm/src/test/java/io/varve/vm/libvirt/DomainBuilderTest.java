@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import java.nio.file.Files;
@@ -158,6 +159,67 @@ class DomainBuilderTest {
     other.firmware(installed, target, true);
     assertThat(other.definition().xml()).contains("firmware=\"efi\"").doesNotContain("/host");
     assertThat(other.changes()).extracting(VmCloneChange::item).contains("uefi-vars");
+  }
+
+  @Test
+  void convertsTheVariablesForAHostWithQcow2Firmware() throws Exception {
+    Path saved = Files.write(folder.resolve("saved"), new byte[1024]);
+    Path template = Files.write(folder.resolve("template"), VariablesFile.read(saved, true));
+    List<FirmwareDescriptor> installed =
+        List.of(
+            new FirmwareDescriptor(
+                Path.of("/code"), template, "qcow2", false, List.of("x86_64/*")));
+    Path target = folder.resolve("new_VARS.qcow2");
+    for (boolean trusted : List.of(true, false)) {
+      DomainBuilder builder =
+          build(
+              "<os firmware='efi'><type arch='x86_64' machine='q35'>hvm</type></os>",
+              "",
+              trusted,
+              new VmFile("uefi-vars", saved));
+      builder.firmware(installed, folder.resolve("new_VARS.fd"), true);
+      assertThat(builder.definition().xml())
+          .containsPattern("<nvram format=.qcow2.[^>]*>" + target);
+      assertThat(builder.copies()).isEqualTo(Map.of(target, new DomainBuilder.Copy(saved, true)));
+    }
+  }
+
+  @Test
+  void convertsTheVariablesForALibvirtWithoutQcow2() throws Exception {
+    Path raw = Files.write(folder.resolve("raw"), new byte[1024]);
+    Path saved = Files.write(folder.resolve("saved"), VariablesFile.read(raw, true));
+    DomainBuilder builder =
+        build(
+            UEFI.formatted("/code").replace("<nvram", "<nvram format='qcow2'"),
+            "",
+            true,
+            new VmFile("uefi-vars", saved));
+    Path target = folder.resolve("new_VARS.fd");
+    builder.firmware(List.of(), target, false);
+    assertThat(builder.definition().xml()).doesNotContain("format=");
+    assertThat(raw).hasBinaryContent(builder.copies().get(target).content());
+  }
+
+  @Test
+  void keepsOnlyTheOsIdOfTheMetadata() throws Exception {
+    DomainBuilder builder =
+        build(
+            """
+            <metadata>
+              <l:libosinfo xmlns:l='http://libosinfo.org/xmlns/libvirt/domain/1.0'>
+                <l:os id='http://debian.org/debian/12' path='/host'/>
+              </l:libosinfo>
+              <app:note xmlns:app='urn:example'>/host</app:note>
+            </metadata>
+            """,
+            "",
+            false);
+    assertThat(builder.definition().xml())
+        .contains("<libosinfo:os id=\"http://debian.org/debian/12\"/>")
+        .doesNotContain("host");
+    assertThat(builder.changes())
+        .extracting(VmCloneChange::item)
+        .containsExactly("metadata app:note");
   }
 
   @Test

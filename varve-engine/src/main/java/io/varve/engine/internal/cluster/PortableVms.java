@@ -15,6 +15,7 @@ import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -30,6 +31,7 @@ import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
@@ -59,7 +61,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Moves the definitions of VMs between hosts; see [io.varve.engine.shared.Takeovers].
 final class PortableVms {
-  private static final String UEFI_VARIABLES = "uefi-vars";
 
   private final Resolver resolver;
   private final VmConnector connector;
@@ -164,7 +165,7 @@ final class PortableVms {
         disks.add(id);
       }
     }
-    List<String> state = vm.files().stream().map(VmFile::name).toList();
+    VmFirmware firmware = VmFirmware.of(registry, name, vm);
     return disks.isEmpty()
         ? Optional.empty()
         : Optional.of(
@@ -175,8 +176,8 @@ final class PortableVms {
                 files,
                 vm.served().stream().map(ServedDisk::name).toList(),
                 disks,
-                state.contains(UEFI_VARIABLES),
-                state.stream().anyMatch(file -> !file.equals(UEFI_VARIABLES)),
+                firmware.needs(FirmwareStore.Kind.UEFI),
+                firmware.needs(FirmwareStore.Kind.TPM),
                 local.isEmpty() ? null : String.join("; ", local)));
   }
 
@@ -266,10 +267,14 @@ final class PortableVms {
     if (!vm.firmware() && !vm.tpm()) {
       return Optional.empty();
     }
-    List<VmFile> files;
-    try (Runner guest = connector.connectGuest(vm.name())) {
-      files = guest.vm().files();
+    VmFirmware firmware = VmFirmware.of(connector, vm.name());
+    Optional<RefusedException> refusal = firmware.refusal("");
+    if (refusal.isPresent()) {
+      // The last copy stays.
+      throw refusal.get();
     }
+    List<VmFile> files = firmware.files();
+    registry.addFiles(vm.name(), files);
     return Optional.ofNullable(
         new FirmwareCopies(context).save(disks(vm).getFirst(), id, files, last));
   }

@@ -48,6 +48,10 @@ public final class Args {
     return with(key, String.join(" ", list.stream().map(Object::toString).toList()));
   }
 
+  public List<String> keys() {
+    return List.copyOf(values.keySet());
+  }
+
   public String text(String key) {
     String value = textOrNull(key);
     if (value == null) {

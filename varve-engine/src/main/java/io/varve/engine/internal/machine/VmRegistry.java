@@ -17,9 +17,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The VMs that this home can reach, and their addresses. A VM is queried for its disks each time,
@@ -271,6 +274,20 @@ public final class VmRegistry {
     if (!VmConnections.readOrEmpty(list).encode().equals(args.encode())) {
       AtomicFile.of(list).write(args.encode());
     }
+  }
+
+  /// Like [#recordFiles], and keeps the paths of other files. A VM that is off may have lost them.
+  public void addFiles(String name, List<VmFile> files) throws IOException {
+    Map<String, VmFile> all = new TreeMap<>();
+    Stream.concat(recordedFiles(name).stream(), files.stream())
+        .forEach(file -> all.put(file.name(), file));
+    recordFiles(name, List.copyOf(all.values()));
+  }
+
+  /// The state files that a VM had when they were last recorded.
+  public List<VmFile> recordedFiles(String name) throws IOException {
+    Args args = VmConnections.readOrEmpty(connections.ownFiles(name));
+    return args.keys().stream().map(key -> new VmFile(key, Path.of(args.text(key)))).toList();
   }
 
   /// The recorded path of one of a VM's state files; empty if it was never recorded.

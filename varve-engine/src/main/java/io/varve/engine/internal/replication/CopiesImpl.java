@@ -16,6 +16,9 @@ import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.state.FirmwareCoverage;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
@@ -211,16 +214,25 @@ public final class CopiesImpl implements Copies, Replicas {
       PoolSite site, BiPredicate<Resolver.Found, String> followed, List<CopyView> views)
       throws IOException {
     dependencies.context().requireCurrent(site);
-    for (ReplicationRow row : replication.all(site)) {
+    List<ReplicationRow> rows = replication.all(site);
+    Map<UUID, SavedVmState> states =
+        rows.isEmpty()
+            ? Map.of()
+            : StateIntake.bySnapshot(StateFolder.of(dependencies.context(), site).all());
+    for (ReplicationRow row : rows) {
       DiskRow disk = dependencies.context().read(tx -> tx.disk(row.disk())).orElse(null);
       if (disk != null && !HiddenPools.hides(dependencies.context(), row.destination())) {
-        views.add(view(new Resolver.Found(site, disk), row, followed));
+        views.add(view(new Resolver.Found(site, disk), row, followed, states));
       }
     }
   }
 
   private CopyView view(
-      Resolver.Found found, ReplicationRow row, BiPredicate<Resolver.Found, String> followed) {
+      Resolver.Found found,
+      ReplicationRow row,
+      BiPredicate<Resolver.Found, String> followed,
+      Map<UUID, SavedVmState> states)
+      throws IOException {
     String disk = found.address();
     SourceHistory history = SourceHistory.of(services, DiskAddress.parseDisk(disk));
     SnapshotView base = history.find(row.base());
@@ -228,6 +240,7 @@ public final class CopiesImpl implements Copies, Replicas {
     missing.removeAll(new HashSet<>(history.upTo(base)));
     // After a revert the receiver may have every snapshot while the replica is on another one.
     boolean current = base != null && base.equals(history.current()) && !row.position().pending();
+    String lack = base == null ? null : lack(base, states.get(base.id()));
     boolean following = followed.test(found, row.destination());
     boolean notHere = row.followed() && !following;
     boolean lapsed = notHere && !isKeptUpElsewhere(found, row, current);
@@ -236,11 +249,24 @@ public final class CopiesImpl implements Copies, Replicas {
         row.destination(),
         base == null ? null : base.name(),
         row.position().time(),
-        current ? 0 : Math.max(1, missing.size()),
-        lapsed ? ReplicationLapse.PROBLEM : row.problem().isEmpty() ? null : row.problem(),
+        current && lack == null ? 0 : Math.max(1, missing.size()),
+        lapsed ? ReplicationLapse.PROBLEM : row.problem().isEmpty() ? lack : row.problem(),
         following,
         replication.omitted(found, history, ReplicationState.received(row, history)),
         notHere && !lapsed);
+  }
+
+  /// A replica without the VM's UEFI variables or TPM state is outdated, whatever its age.
+  private static @Nullable String lack(SnapshotView base, @Nullable SavedVmState state)
+      throws IOException {
+    // A received definition is judged when it is restored.
+    return state == null || state.isReceived()
+        ? null
+        : FirmwareCoverage.lacking(state)
+            .map(kinds ->
+                "@%s lacks the VM's %s; a new VM snapshot replaces it"
+                    .formatted(base.name(), kinds))
+            .orElse(null);
   }
 
   /// True if this home was not the last to follow the disk, and the replica is recent or current.

@@ -33,6 +33,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -130,6 +131,10 @@ final class ReplicationRun implements Copies.Run {
     VarveException noSnapshot = selection.failure();
     if (noSnapshot != null) {
       throw GroupTransfer.stale(noSnapshot);
+    }
+    Optional<RefusedException> incomplete = snapshots.incomplete(selection, policy(group));
+    if (incomplete.isPresent()) {
+      throw incomplete.get();
     }
     return outcomes;
   }
@@ -284,6 +289,12 @@ final class ReplicationRun implements Copies.Run {
       }
       List<UUID> jobs =
           failures.isEmpty() || generation.isSuperseded() ? cleanUp(warnings) : List.of();
+      if (selection != null) {
+        together(() ->
+            snapshots
+                .incomplete(selection, policy(group))
+                .ifPresent(why -> transfers.keySet().forEach(disk -> failures.put(disk, why))));
+      }
       if (generation.isSuperseded()) {
         VarveException refusal =
             generation.refusal(

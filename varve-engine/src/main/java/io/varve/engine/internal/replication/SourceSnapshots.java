@@ -3,6 +3,7 @@ package io.varve.engine.internal.replication;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.PendingRemark;
@@ -34,6 +35,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -107,6 +109,17 @@ final class SourceSnapshots {
     }
     UUID id = snapshots.values().iterator().next().id();
     return new VmStates(context).of(id).filter(SavedVmState::isOfWholeVm).isPresent();
+  }
+
+  /// Why the selected snapshot lacks UEFI variables or TPM state of the VM, if it does. Its disks
+  /// are replicated nevertheless. A schedule reports that itself, and replaces the snapshot.
+  Optional<RefusedException> incomplete(Selection selection, Copies.Snapshotting policy) {
+    String vm = group.atomicVm();
+    return vm == null || (policy == Copies.Snapshotting.UNLESS_SCHEDULED && !selection.upToDate())
+        ? Optional.empty()
+        : services
+            .edits()
+            .incomplete(vm, selection.snapshots().get(group.disks().getFirst().address()));
   }
 
   private boolean isEdited() {

@@ -5,6 +5,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.state.FirmwareCoverage;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
@@ -12,12 +13,15 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
+import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// Refuses a restore that would lack a disk which the user has not excluded.
+/// Refuses a restore that would lack a disk which the user has not excluded, or the VM's UEFI
+/// variables or TPM state.
 ///
 /// @param machine null if only the disks are restored
 record CompletenessCheck(
@@ -46,6 +50,24 @@ record CompletenessCheck(
               .formatted(spec.vm(), point.name(), String.join(", ", lacking)),
           "Name another snapshot, or restore the VM without them: add "
               + DiskCoverage.options(lacking));
+    }
+    if (machine != null && !spec.allowDamage()) {
+      requireFirmware(machine, state);
+    }
+  }
+
+  private void requireFirmware(StoredMachine machine, ReplicaState state) throws IOException {
+    Optional<String> lacking =
+        FirmwareCoverage.lacking(
+            VmRestore.summarize(spec, machine.definition()),
+            state.reached(),
+            machine.files().stream().map(VmFile::name).toList());
+    if (lacking.isPresent()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "%s@%s was saved without its %s, so the guest may not boot"
+              .formatted(spec.vm(), point.name(), lacking.get()),
+          "Name another snapshot, or add --allow-damage to start from the defaults.");
     }
   }
 

@@ -362,7 +362,7 @@ final class Failback {
     if (vm != null) {
       services
           .vms()
-          .snapshot(vm.name(), name, VmSnapshotSpec.PLAIN)
+          .snapshot(vm.name(), name, VmSnapshotSpec.FORCED)
           .disks()
           .forEach(each -> left.remove(DiskAddress.parseDisk(each.disk())));
     }

@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.state.FirmwareCoverage;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.vm.BootTest;
@@ -33,6 +34,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -66,6 +68,13 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
           false,
           "the snapshot lacks these disks: %s; to test it without them, add %s"
               .formatted(String.join(", ", lacking), DiskCoverage.options(lacking)),
+          List.of());
+    }
+    Optional<String> firmware = FirmwareCoverage.lacking(snapshot.state());
+    if (firmware.isPresent()) {
+      return new BootTest.Result(
+          false,
+          "the snapshot lacks the VM's %s; take a new one".formatted(firmware.get()),
           List.of());
     }
     try (PoolLocks.Held lock = context.locks().tryJob(site, id)) {

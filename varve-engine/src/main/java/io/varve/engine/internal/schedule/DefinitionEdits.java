@@ -2,9 +2,11 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -14,36 +16,67 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import java.io.IOException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// Finds VMs that need a new snapshot although their disks are unchanged.
 public record DefinitionEdits(Context context, VmConnector connector, Snapshots snapshots) {
-  /// True if a VM's definition differs from the one in the current snapshot of one of its disks. A
-  /// snapshot without a definition is not compared.
+  /// True if a VM's definition, UEFI variables or TPM state differ from those in the current
+  /// snapshot of one of its disks. A snapshot of the disk alone is not compared.
   public boolean isEdited(String vm, Resolver.Found disk) {
     return Problems.guard(() -> {
-      if (connector.registry().find(vm).filter(VmRegistry.Entry::hasDefinition).isEmpty()) {
+      VmRegistry.Entry entry = connector.registry().find(vm).orElse(null);
+      SavedVmState state = entry == null ? null : state(current(disk));
+      if (entry == null || state == null) {
         return false;
       }
-      SnapshotView current =
-          snapshots.list(DiskAddress.parseDisk(disk.address())).stream()
-              .filter(SnapshotView::current)
-              .reduce((_, last) -> last)
-              .orElse(null);
-      SavedVmState state =
-          current == null ? null : new VmStates(context).of(current.id()).orElse(null);
-      String saved = state == null ? null : state.bootDefinition();
-      if (state == null || saved == null) {
-        return false;
-      }
+      String saved = entry.hasDefinition() ? state.bootDefinition() : null;
       try (Runner runner = connector.connectGuest(vm)) {
-        return !state.record().vm().equals(vm) || runner.vm().isEditedSince(saved);
+        return (saved != null
+                && (!state.record().vm().equals(vm) || runner.vm().isEditedSince(saved)))
+            || VmFirmware.of(connector.registry(), vm, runner.vm()).differsFrom(state.files());
       } catch (VmGoneException _) {
-        return false;
+        return VmFirmware.recorded(connector.registry(), vm).differsFrom(state.files());
       } catch (VmException e) {
         // A new snapshot could not save the definition either.
         context.warn("the definition of VM '%s' was not checked for edits".formatted(vm), e);
         return false;
       }
     });
+  }
+
+  /// Why the current snapshot of a disk lacks UEFI variables or TPM state of its VM, if it does.
+  public Optional<RefusedException> incomplete(String vm, Resolver.Found disk) {
+    return incomplete(vm, current(disk));
+  }
+
+  /// The same for any snapshot.
+  public Optional<RefusedException> incomplete(String vm, @Nullable SnapshotView snapshot) {
+    return Problems.guard(() -> {
+      SavedVmState state = state(snapshot);
+      if (snapshot == null || state == null || connector.registry().find(vm).isEmpty()) {
+        return Optional.empty();
+      }
+      try {
+        return VmFirmware.of(connector, vm).incomplete(snapshot.name(), state.files());
+      } catch (VmException e) {
+        context.warn("the firmware state of VM '%s' was not checked".formatted(vm), e);
+        return Optional.empty();
+      }
+    });
+  }
+
+  private @Nullable SnapshotView current(Resolver.Found disk) {
+    return snapshots.list(DiskAddress.parseDisk(disk.address())).stream()
+        .filter(SnapshotView::current)
+        .reduce((_, last) -> last)
+        .orElse(null);
+  }
+
+  private @Nullable SavedVmState state(@Nullable SnapshotView snapshot) throws IOException {
+    return snapshot == null
+        ? null
+        : new VmStates(context).of(snapshot.id()).filter(SavedVmState::isOfWholeVm).orElse(null);
   }
 }

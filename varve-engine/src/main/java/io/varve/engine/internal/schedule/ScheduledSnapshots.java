@@ -132,6 +132,7 @@ final class ScheduledSnapshots {
               events.withHooks(
                   batch.label(), batch.target(), () -> take(batch, remark(batch, now)));
             }
+            reportIncomplete(batch);
           });
     }
 
@@ -140,6 +141,17 @@ final class ScheduledSnapshots {
         .forEach((site, disks) ->
             events.attempt(
                 site, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
+  }
+
+  /// The disks are snapshotted even if the VM's firmware state cannot be saved.
+  private void reportIncomplete(Batch batch) {
+    VmView vm = batch.vm();
+    if (vm != null) {
+      services
+          .edits()
+          .incomplete(vm.name(), batch.disks.getFirst())
+          .ifPresent(why -> events.failed(batch.label(), why.reason(), why.cure()));
+    }
   }
 
   private boolean isEdited(Batch batch) {

@@ -21,6 +21,7 @@ public final class StateFileCopy {
   /// copy is private to the owner of its directory.
   public static void create(Path saved, Path model, Path copy) throws IOException {
     Path folder = copy.resolveSibling(".").normalize();
+    createFolder(folder);
     ByteBuffer content = ByteBuffer.wrap(VariablesFile.readFor(saved, model));
     try (FileChannel channel =
         FileChannel.open(
@@ -38,5 +39,14 @@ public final class StateFileCopy {
       channel.force(true);
     }
     Directories.flush(folder);
+  }
+
+  private static void createFolder(Path folder) throws IOException {
+    if (!Files.isDirectory(folder)) {
+      Path parent = folder.resolveSibling("");
+      createFolder(parent);
+      Ownership.createFolder(folder, parent);
+      Directories.flush(parent);
+    }
   }
 }

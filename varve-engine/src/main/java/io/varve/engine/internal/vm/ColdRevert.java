@@ -248,7 +248,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         guest.vm().pause();
       }
     }
-    vms.snapshot(it.vm, Objects.requireNonNull(it.keep), VmSnapshotSpec.PLAIN);
+    vms.snapshot(it.vm, Objects.requireNonNull(it.keep), VmSnapshotSpec.FORCED);
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.

@@ -16,6 +16,7 @@ import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
@@ -235,6 +236,12 @@ final class VmClones {
       vms.snapshot(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
     }
     SavedVmState state = states.state(original.inPools, batch.snapshot()).orElse(null);
+    if (state != null && hasFirmware(state)) {
+      // The copies go beside the original's file, and recovery finds them there.
+      connector
+          .registry()
+          .addFiles(batch.vm(), VmFirmware.of(connector, batch.vm()).placesFor(state.files()));
+    }
     for (String name : batch.names()) {
       requireFree(operation.firmware(batch.vm(), name, state), name);
     }

@@ -5,9 +5,12 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
@@ -42,7 +45,7 @@ public final class VmFileRestore {
     for (VmFile saved : state.files()) {
       Optional<VmFile> file =
           now.stream().filter(each -> each.name().equals(saved.name())).findFirst();
-      if (file.isPresent() && Files.mismatch(file.get().file(), saved.file()) >= 0) {
+      if (file.isPresent() && !VariablesFile.isSame(file.get().file(), saved.file())) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
             "%s of VM '%s' has changed since @%s, and a reset does not restore it"
@@ -52,17 +55,14 @@ public final class VmFileRestore {
     }
   }
 
-  /// The saved files that differ from the current ones, by destination. A path whose folder is gone
-  /// is skipped, because the VM cannot use it.
+  /// The saved files that differ from the current ones, by destination.
   static Map<Path, Path> changed(List<VmFile> destinations, SavedVmState state) throws IOException {
     Map<Path, Path> changed = new HashMap<>();
     for (VmFile saved : state.files()) {
       for (VmFile destination : destinations) {
         Path file = destination.file();
-        boolean same = Files.exists(file) && Files.mismatch(file, saved.file()) < 0;
-        if (destination.name().equals(saved.name())
-            && !same
-            && Files.isDirectory(file.resolveSibling("."))) {
+        boolean same = Files.exists(file) && VariablesFile.isSame(file, saved.file());
+        if (destination.name().equals(saved.name()) && !same) {
           ReturnFiles.requireUnused(file);
           changed.put(file, saved.file());
         }
@@ -71,30 +71,39 @@ public final class VmFileRestore {
     return changed;
   }
 
-  /// A warning for each file of the snapshot for which [#changed] has no destination.
+  /// A warning for each file of the snapshot for which [#changed] has no destination, and for state
+  /// that the VM has and the snapshot lacks.
   static List<String> unplaced(List<VmFile> destinations, SavedVmState state) throws IOException {
-    return state.files().stream()
-        .filter(saved ->
-            destinations.stream()
-                .noneMatch(destination ->
-                    destination.name().equals(saved.name())
-                        && Files.isDirectory(destination.file().resolveSibling("."))))
-        .map(saved ->
+    List<String> warnings = new ArrayList<>();
+    List<VmFile> files = state.files();
+    for (VmFile saved : files) {
+      if (destinations.stream().noneMatch(each -> each.name().equals(saved.name()))) {
+        warnings.add(
             "%s was not restored, because the VM has no such file now. The snapshot's copy is %s."
-                .formatted(saved.name(), saved.file()))
-        .toList();
+                .formatted(saved.name(), saved.file()));
+      }
+    }
+    for (Kind kind : Kind.values()) {
+      if (destinations.stream().map(VmFile::name).anyMatch(kind::includes)
+          && files.stream().map(VmFile::name).noneMatch(kind::includes)) {
+        warnings.add("The snapshot has no %s; the VM keeps its own.".formatted(kind.label()));
+      }
+    }
+    return warnings;
   }
 
-  /// The current paths of the VM's files, or the recorded ones if it has no stored definition.
+  /// The paths of the VM's files, including those that it has lost, or the recorded ones if it has
+  /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
     try (Runner runner = connector.connectGuest(vm)) {
-      return runner.vm().files();
+      return VmFirmware.of(connector.registry(), vm, runner.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
       List<VmFile> destinations = new ArrayList<>();
       for (VmFile saved : state.files()) {
         connector
             .registry()
             .filePath(vm, saved.name())
+            .filter(destination -> Files.isDirectory(destination.resolveSibling(".")))
             .ifPresent(destination -> destinations.add(new VmFile(saved.name(), destination)));
       }
       return destinations;

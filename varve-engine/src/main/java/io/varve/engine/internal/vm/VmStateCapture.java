@@ -5,6 +5,7 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.StateFolder;
@@ -54,7 +55,7 @@ public final class VmStateCapture {
     Runner runner = null;
     try {
       runner = connector.connectGuest(vm);
-      connector.registry().recordFiles(vm, runner.vm().files());
+      connector.registry().addFiles(vm, runner.vm().files());
       return runner;
     } catch (IOException | RuntimeException e) {
       if (runner != null) {
@@ -98,11 +99,15 @@ public final class VmStateCapture {
         VmStateWriter begun = VmStateCapture.this.begin(record, disks, known);
         state = begun;
         if (running == null) {
-          begun.seal(asked, known == null ? List::of : known::files);
+          begun.seal(asked, known == null ? this::recordedFiles : known::files);
         }
       } catch (IOException e) {
         failures.add("Only the disks were saved: " + e.getMessage() + ".");
       }
+    }
+
+    private List<VmFile> recordedFiles() throws IOException {
+      return VmFirmware.recorded(connector.registry(), vm).files();
     }
 
     @Override

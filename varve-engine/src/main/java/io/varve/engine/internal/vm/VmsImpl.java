@@ -273,18 +273,22 @@ public final class VmsImpl implements Vms {
       Set<DiskAddress> excluded,
       PendingRemark remark) {
     Names.check("snapshot", snapshot);
-    return Problems.guard(
-        () -> EngineCall.asOneLook(() -> takeAll(name, snapshot, spec, excluded, remark)));
+    return Problems.guard(() ->
+        EngineCall.asOneLook(() -> {
+          Machine machine = disks.of(name);
+          return new FirmwareGuard(context, connector, name)
+              .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
+        }));
   }
 
   private VmSnapshotOutcome takeAll(
-      String name,
+      Machine machine,
       String snapshot,
       VmSnapshotSpec spec,
       Set<DiskAddress> excluded,
       PendingRemark remark)
       throws IOException {
-    Machine machine = disks.of(name);
+    String name = machine.name();
     List<DiskAddress> included =
         machine.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
     if (included.isEmpty() || (spec.memory() && !excluded.isEmpty())) {
